@@ -1,10 +1,10 @@
-// Package local runs a whole cluster in one process: a job manager with one Raft
-// voter, and a task manager, which talk through the messages that otherwise
-// cross the network.
+// Package local is the main function of a program that is one Go job, such as the executable of a static pack.
 //
-// Concurrency: a Cluster's methods may be called from any goroutine.
+// The program runs its job in a cluster of one process. To control a cluster from Go, start weir dev and use package
+// api.
 //
-// Durability: the Raft log and packs lie in Options.Dir, checkpoints in
-// Options.Checkpoints. A killed process loses nothing that was complete: the
-// next Start with the same folders resumes every job.
+// Concurrency: Main is called once, and does not return.
+//
+// Durability: the Raft log and the checkpoints lie in the program's data folder. A killed process loses nothing that
+// was complete, because the next start with the same folder resumes the job.
 package local

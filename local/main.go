@@ -19,10 +19,14 @@ import (
 	"github.com/weirstream/weir/internal/duration"
 	"github.com/weirstream/weir/internal/memtune"
 	"github.com/weirstream/weir/internal/model"
+	_ "github.com/weirstream/weir/internal/objstore/hdfs" // registers an optional part
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 )
+
+// Build is a job's build function.
+type Build = node.Build
 
 // Main is the main function of a program that is one job: it runs the job in a
 // one-process cluster of its own, until the job ends or is interrupted (the first
@@ -55,7 +59,7 @@ type aloneOptions struct {
 	parallelism                  int
 	takeOver                     bool
 	interval                     time.Duration
-	budget                       ByteSize
+	budget                       memtune.ByteSize
 	settings, params             map[string]string
 }
 
@@ -126,7 +130,7 @@ func runAlone(build Build, args []string, out io.Writer) (err error) {
 		fmt.Fprintln(os.Stderr, s)
 	}
 	memtune.TuneMemory(int64(o.budget))
-	c, err := Start(ctx, Options{Dir: o.dir, Lake: o.lake, Checkpoints: o.checkpoints, Settings: o.settings, StateBudget: int64(o.budget),
+	c, err := node.Start(ctx, node.Options{Dir: o.dir, Lake: o.lake, Checkpoints: o.checkpoints, Settings: o.settings, StateBudget: int64(o.budget),
 		Slots: slots, Jobs: map[string]Build{linked: build}, Log: slog.New(slog.NewTextHandler(os.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))})
 	if err != nil {
 		return err
@@ -137,13 +141,13 @@ func runAlone(build Build, args []string, out io.Writer) (err error) {
 		if !j.Phase.Terminal() {
 			id = j.ID
 			fmt.Fprintf(out, "%s resumes as %s\n", j.Pipeline, id)
-			if _, err := c.Renew(ctx, RunRequest{Pack: linked, Params: o.params}, string(id)); err != nil {
+			if _, err := c.Renew(ctx, node.RunRequest{Pack: linked, Params: o.params}, string(id)); err != nil {
 				return err
 			}
 		}
 	}
 	if id == "" {
-		id, err = c.Run(ctx, RunRequest{Pack: linked, Name: o.name, Params: o.params, Parallelism: o.parallelism, TakeOver: o.takeOver,
+		id, err = c.Run(ctx, node.RunRequest{Pack: linked, Name: o.name, Params: o.params, Parallelism: o.parallelism, TakeOver: o.takeOver,
 			Options: fsm.Options{Checkpoint: checkpoint.Options{Interval: o.interval}, Autoscale: o.autoscale}})
 		if err != nil {
 			return err

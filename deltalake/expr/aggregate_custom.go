@@ -2,7 +2,6 @@ package expr
 
 import (
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,11 +9,6 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 )
-
-// ErrArrivalOrder was returned for a function that could not retract its values.
-//
-// Deprecated: every function can.
-var ErrArrivalOrder = errors.New("depends on the order in which rows arrive, and its input has updates or deletes")
 
 // A folder computes an aggregate function whose state has a form of its own. Its values are never null.
 type folder interface {

@@ -85,7 +85,7 @@ type ReplayInfo struct {
 }
 
 // A Request is what a user asks of a new job: the body of POST /jobs, and what
-// local.Cluster.Run takes.
+// node.Cluster.Run takes.
 type Request struct {
 	Pack        string            `json:"pack" required:"true"`      // what an upload answered, a path on the job manager's machine, or the name of a linked job
 	Name        string            `json:"name,omitempty"`            // pipeline; the pack's name
