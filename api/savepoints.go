@@ -17,7 +17,6 @@ type Savepoint struct {
 type Triggered struct {
 	Savepoint
 	Request string `json:"request-id" doc:"For clients that poll, as with Flink."`
-	Warning string `json:"warning,omitempty" doc:"What was ignored in the request."`
 }
 
 // A SavepointRequest is the optional body of TakeSavepoint.

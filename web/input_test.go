@@ -1,6 +1,7 @@
 package web
 
 import (
+	"fmt"
 	"net/http"
 	"net/http/httptest"
 	"strings"
@@ -25,14 +26,14 @@ func TestRequestsThatAreNotUnderstood(t *testing.T) {
 	}
 }
 
-func TestUnknownFieldsOfAStopAreNamed(t *testing.T) {
+func TestUnknownFieldsOfAStopAreRefused(t *testing.T) {
 	for body, want := range map[string]string{
-		`{"Drain": true, "formatType": "NATIVE", "triggerId": "a"}`: "",
-		`{"drian": true}`: `the field "drian" is unknown and was ignored`,
+		`{"Drain": true, "formatType": "NATIVE", "triggerId": "a"}`: "<nil>",
+		`{"drian": true}`: `the field "drian" is unknown`,
 	} {
 		var q savepointRequest
-		if err := q.read(strings.NewReader(body)); err != nil || q.warning() != want {
-			t.Errorf("%s: warning %q, %v", body, q.warning(), err)
+		if err := q.read(strings.NewReader(body)); fmt.Sprint(err) != want {
+			t.Errorf("%s: got %v, want %s", body, err, want)
 		}
 	}
 }

@@ -20,7 +20,6 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/node/savepoints"
 )
 
 func (s *server) savepointOperations() []operation {
@@ -71,7 +70,7 @@ func (s *server) takeCheckpoint(r *http.Request) (api.Triggered, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), epochWithin)
 	defer cancel()
 	ref, err := taken(s.jobs.Checkpoint(ctx, i.ID, false))
-	return checkpointing.done(i.ID, ref, ""), err
+	return checkpointing.done(i.ID, ref), err
 }
 
 func (s *server) takeSavepoint(r *http.Request) (api.Triggered, error) {
@@ -130,7 +129,7 @@ func (s *server) rescaleJob(r *http.Request, p api.RescaleParams) (api.Triggered
 	}
 	note(r, "parallelism", cmp.Or(p.Autoscale, strconv.Itoa(p.Parallelism)))
 	ref, err := s.jobs.RescaleWith(r.Context(), i.ID, to)
-	return rescaling.done(i.ID, ref, ""), err
+	return rescaling.done(i.ID, ref), err
 }
 
 // save takes a savepoint of a job. If the request has Flink's target directory, it also writes the savepoint to a
@@ -142,7 +141,7 @@ func (s *server) save(r *http.Request, i *api.JobInfo, req *savepointRequest, ta
 	}
 	note(r, "to", savepoint.Public(to))
 	ref, err := taken(take())
-	done := saving.done(i.ID, ref, req.warning())
+	done := saving.done(i.ID, ref)
 	if err != nil || to == "" {
 		return done, err
 	}
@@ -155,23 +154,17 @@ func (s *server) save(r *http.Request, i *api.JobInfo, req *savepointRequest, ta
 	return done, nil
 }
 
-// target returns the checked folder for a request's savepoint, or "" for none. Older versions ignored every target
-// directory with a warning. Those that this version cannot serve in any case are still treated so.
+// target returns the checked folder for a request's savepoint, or "" for none.
 func (s *server) target(ctx context.Context, job dataflow.JobID, req *savepointRequest) (string, error) {
 	parent := cmp.Or(req.Target, req.StopTarget)
 	if parent == "" {
 		return "", nil
 	}
 	if req.Drain {
-		req.ignored = errors.New("a job that is drained leaves no savepoint")
-		return "", nil
+		return "", api.Errorf(api.InvalidRequest, "a job that is drained leaves no savepoint: leave out drain or the target")
 	}
 	to := savepoint.Join(parent, fmt.Sprintf("savepoint-%s-%s", job, strings.ToLower(rand.Text()[:12])))
 	err := s.cluster.Savepoints.CheckSavepointTarget(ctx, to)
-	if errors.Is(err, api.Forbidden) || errors.Is(err, savepoints.ErrRelativePath) {
-		req.ignored = err
-		return "", nil
-	}
 	if err != nil {
 		return "", err
 	}

@@ -33,8 +33,8 @@ func (t trigger) id(job dataflow.JobID, epoch dataflow.Epoch) string {
 	return fmt.Sprintf("%016x%x", uint64(epoch), sum[:8])
 }
 
-func (t trigger) done(job dataflow.JobID, ref checkpoint.Ref, warning string) api.Triggered {
-	return api.Triggered{Savepoint: api.Savepoint{Job: job, Epoch: ref.Epoch, Location: ref.Key}, Request: t.id(job, ref.Epoch), Warning: warning}
+func (t trigger) done(job dataflow.JobID, ref checkpoint.Ref) api.Triggered {
+	return api.Triggered{Savepoint: api.Savepoint{Job: job, Epoch: ref.Epoch, Location: ref.Key}, Request: t.id(job, ref.Epoch)}
 }
 
 // outcome returns the result of the request with an id.
@@ -57,15 +57,12 @@ func (t trigger) outcome(i *api.JobInfo, id string) (result api.PollResult, err 
 }
 
 // A savepointRequest is an api.SavepointRequest or an api.StopRequest as scripts for Flink send them: with booleans in
-// quotes, and with other fields, which change nothing.
+// quotes, and with Flink's other fields, which change nothing.
 type savepointRequest struct {
 	Drain      truth  `json:"drain"`      // of a stop
 	Cancel     truth  `json:"cancel-job"` // of a savepoint
 	Target     string `json:"target-directory"`
 	StopTarget string `json:"targetDirectory"`
-
-	unknown []string // the names of fields that are not Flink's either
-	ignored error    // why the target directory was not used
 }
 
 // savepointFields are those of Flink's requests, in lower case.
@@ -80,22 +77,12 @@ func (q *savepointRequest) read(body io.Reader) error {
 	if err := cmp.Or(json.Unmarshal(raw, q), json.Unmarshal(raw, &given)); err != nil {
 		return err
 	}
-	q.unknown = slices.DeleteFunc(slices.Sorted(maps.Keys(given)), func(name string) bool {
-		return slices.Contains(savepointFields, strings.ToLower(name))
-	})
+	for _, name := range slices.Sorted(maps.Keys(given)) {
+		if !slices.Contains(savepointFields, strings.ToLower(name)) {
+			return fmt.Errorf("the field %q is unknown", name)
+		}
+	}
 	return nil
-}
-
-// warning says what is not done as it was asked for, "" if all is.
-func (q *savepointRequest) warning() string {
-	var all []string
-	if q.ignored != nil {
-		all = append(all, "the target directory was ignored: "+q.ignored.Error())
-	}
-	for _, name := range q.unknown {
-		all = append(all, fmt.Sprintf("the field %q is unknown and was ignored", name))
-	}
-	return strings.Join(all, "; ")
 }
 
 // readIfObject passes over any other body, such as scripts send only to make a POST.

@@ -30,9 +30,6 @@ import (
 // savepointsFolder is the one folder of the checkpoint store that users may write savepoint folders to.
 const savepointsFolder = "savepoints/"
 
-// ErrRelativePath refuses a location that would depend on the job manager's working directory.
-var ErrRelativePath = errors.New("a relative path: give a URL, or an absolute path on the job manager's machine")
-
 // Jobs is what a Service needs of the job manager.
 type Jobs interface {
 	Job(idOrPipeline string) (jobmanager.Info, error)
@@ -91,7 +88,7 @@ func (s *Service) withLocation(ctx context.Context, location string, f func(loca
 		return err
 	}
 	if !savepoint.IsURL(revealed) && !filepath.IsAbs(revealed) {
-		return fmt.Errorf("%q is %w", location, ErrRelativePath)
+		return fmt.Errorf("%q is a relative path: give a URL, or an absolute path on the job manager's machine", location)
 	}
 	return s.opts.Secrets.HideError(savepoint.HideCredentials(revealed, f(revealed)))
 }
