@@ -116,3 +116,16 @@ func TestLateRows(t *testing.T) {
 		t.Errorf("%d rows of state are left", n)
 	}
 }
+
+// A pattern without a limit of its own loses no match: its job fails instead.
+func TestTooManyPartialMatchesFail(t *testing.T) {
+	all := pattern.Begin("a", is("a")).OneOrMore().AllowCombinations().FollowedBy("b", is("b")).Within(time.Hour)
+	h := streamtest.New(t, find(all, "a", "b"), nil)
+	defer func() {
+		if got := fmt.Sprint(recover()); !strings.Contains(got, "more than 10000 partial matches") {
+			t.Errorf("got %s, want a failure that names the limit", got)
+		}
+	}()
+	streamtest.PushAll(h, "in", parse(strings.Repeat("a1 ", 15)+"b1"))
+	h.Drain()
+}

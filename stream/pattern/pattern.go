@@ -167,8 +167,9 @@ func (p Pattern[T]) Within(d time.Duration) Pattern[T] { p.within = d; return p 
 // it.
 func (p Pattern[T]) Gap(d time.Duration) Pattern[T] { p.gap = d; return p }
 
-// Limit sets how many partial matches are kept for a key, 10,000 by default. When a row makes
-// more, those that began first are dropped and counted in partial_matches_dropped_total.
+// Limit sets how many partial matches are kept for a key. When a row makes more, those that began
+// first are dropped and counted in partial_matches_dropped_total. Without a limit, nothing is
+// dropped: the job fails if a key has more than 10,000.
 func (p Pattern[T]) Limit(n int) Pattern[T] { p.limit = n; return p }
 
 // The Skip methods say which matches can still come once one was returned: by default all.

@@ -29,6 +29,7 @@ type program[T any] struct {
 	skip        skip
 	to          string // the step of skipToFirst and skipToLast
 	limit       int
+	drops       bool // the pattern has set the limit, and so accepts that partial matches are dropped
 	strict      bool // rows that no step asks for may end a match
 
 	kept    uint64 // a hash of what partial matches depend on
@@ -38,7 +39,7 @@ type program[T any] struct {
 
 // compile returns the program of a pattern and everything that is wrong with it.
 func compile[T any](p Pattern[T]) (*program[T], error) {
-	g := &program[T]{within: never, gap: never, skip: p.skip, to: p.to, limit: p.limit}
+	g := &program[T]{within: never, gap: never, skip: p.skip, to: p.to, limit: p.limit, drops: p.limit != 0}
 	hash := fnv.New64a()
 	_, _ = hash.Write([]byte(p.kept()))
 	g.kept = hash.Sum64()

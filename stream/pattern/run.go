@@ -1,6 +1,9 @@
 package pattern
 
-import "slices"
+import (
+	"fmt"
+	"slices"
+)
 
 // A run is what is kept of one pattern for one key.
 //
@@ -74,6 +77,10 @@ func (r *run[T]) take(p *program[T], begin uint64, row kept[T], found func(Match
 	r.Partials = t.next
 	r.finish(p, t.whole, func(partial) bool { return true }, found, nil)
 	if dropped = len(r.Partials) - p.limit; dropped > 0 {
+		if !p.drops {
+			panic(fmt.Sprintf("pattern: a key has more than %d partial matches: shorten Within, "+
+				"or call Limit to drop the oldest ones", p.limit))
+		}
 		r.Partials = slices.Delete(r.Partials, 0, dropped)
 	}
 	r.tidy()
