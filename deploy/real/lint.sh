@@ -74,7 +74,7 @@ if [ ! -e "$linters/.done" ] && command -v micromamba >/dev/null; then
 	micromamba create -y -q -p "$linters" -c conda-forge "${SCRIPT_LINTERS[@]}" >&2 && touch "$linters/.done"
 fi
 if [ -e "$linters/.done" ]; then
-	check shellcheck "$linters/bin/shellcheck" -x .ci/run .ci/part .ci/parts .ci/same-flags/go deploy/console.sh deploy/dist.sh deploy/gobuild.sh deploy/real/sql-clients.sh deploy/real/image.sh deploy/real/older.sh deploy/real/apt.sh deploy/real/with.sh deploy/real/lint.sh
+	check shellcheck "$linters/bin/shellcheck" -x .ci/run .ci/part .ci/parts deploy/console.sh deploy/dist.sh deploy/gobuild.sh deploy/real/sql-clients.sh deploy/real/image.sh deploy/real/older.sh deploy/real/apt.sh deploy/real/with.sh deploy/real/lint.sh
 	check actionlint "$linters/bin/actionlint" -shellcheck "$linters/bin/shellcheck"
 else
 	echo "lint.sh: shellcheck and actionlint did not run: micromamba is missing or could not install them" >&2

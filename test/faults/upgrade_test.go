@@ -12,8 +12,8 @@ import (
 	"github.com/weirstream/weir/internal/testenv"
 )
 
-// firstNeighbour is the oldest commit whose weir may be in one cluster with this one.
-const firstNeighbour = "71de794"
+// previousRelease is the commit of the only release that may be in one cluster with this one.
+const previousRelease = "4f757cd2"
 
 // olderBuild returns a folder with weir and the job's pack as a commit made them.
 func olderBuild(t *testing.T, commit string) string {
@@ -38,7 +38,7 @@ func TestUpgradeNodeByNode(t *testing.T) {
 	testenv.Python(t)
 	w := newWorld(t, 997)
 	now := w.bin
-	w.bin = olderBuild(t, cmp.Or(os.Getenv("WEIR_UPGRADE_FROM"), firstNeighbour))
+	w.bin = olderBuild(t, cmp.Or(os.Getenv("WEIR_UPGRADE_FROM"), previousRelease))
 	c := newCrew(w, 3)
 	c.voting(3)
 	w.startFeed(2000, 0)
