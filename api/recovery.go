@@ -12,14 +12,21 @@ import (
 type RecoveryRequest struct {
 	From   string `json:"from,omitempty" doc:"The cluster to recover. The default is the only one that has work."`
 	DryRun bool   `json:"dry_run,omitempty" doc:"Only describe what would be recovered."`
+	Store  string `json:"store,omitempty" enum:"current,backup" doc:"Whether the store is an older copy. It is needed if a job cannot tell."`
 	Force  string `json:"force,omitempty" doc:"Only start this recovered pipeline, as its problem has described."`
 }
+
+// The values of RecoveryRequest.Store.
+const (
+	StoreIsCurrent = "current" // the lost cluster has used it to its end
+	StoreIsBackup  = "backup"  // it is an older copy
+)
 
 // A Recovery says what was recovered.
 type Recovery struct {
 	Cluster     *RecoveredCluster   `json:"cluster,omitempty" doc:"It is missing if everything was recovered before."`
 	Others      []RecoveredCluster  `json:"others,omitempty" doc:"Other clusters in the store, which were left alone."`
-	Unjournaled []dataflow.Pipeline `json:"unjournaled,omitempty" doc:"Written by an older version, and left alone."`
+	Unjournaled []dataflow.Pipeline `json:"unjournaled,omitempty" doc:"They have no journal, and were left alone."`
 	Forced      *RecoveredPipeline  `json:"forced,omitempty" doc:"The pipeline that force has started."`
 }
 

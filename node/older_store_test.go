@@ -30,6 +30,7 @@ type backedUpSite struct {
 	*site
 	c *Cluster
 
+	store   string      // what the user says of it in a recovery
 	options fsm.Options // of the jobs that it runs from now on
 }
 
@@ -130,9 +131,9 @@ func (s *backedUpSite) recoverBackup() map[string]api.RecoveredPipeline {
 	store := filepath.Join(s.root, "store")
 	s.must(errors.Join(s.c.Close(), os.RemoveAll(store), os.Rename(filepath.Join(s.root, "backup"), store)))
 	s.c = s.start("new")
-	plan, err := s.c.Recover(s.t.Context(), api.RecoveryRequest{DryRun: true})
+	plan, err := s.c.Recover(s.t.Context(), api.RecoveryRequest{Store: s.store, DryRun: true})
 	s.must(err)
-	done, err := s.c.Recover(s.t.Context(), api.RecoveryRequest{})
+	done, err := s.c.Recover(s.t.Context(), api.RecoveryRequest{Store: s.store})
 	s.must(err)
 	byName := map[string]api.RecoveredPipeline{}
 	for i, p := range done.Cluster.Pipelines {
@@ -273,7 +274,7 @@ func TestOlderStoreKeepsChangesOfOthers(t *testing.T) {
 	s.want(2, "silver/flowed")
 }
 
-// No table is newer, so only an erasure can prove that the store is older.
+// No table is newer, so only an erasure or the user can tell that the store is older.
 func TestOlderStoreWithoutNewerTables(t *testing.T) {
 	testenv.Part(t, "faults")
 	for _, erased := range []bool{false, true} {
@@ -294,13 +295,16 @@ func TestOlderStoreWithoutNewerTables(t *testing.T) {
 				s.must(err)
 			}
 			s.c = s.start("old")
+			if !erased {
+				s.store = api.StoreIsBackup
+			}
 
 			got := s.recoverBackup()
 			counts, outside := got["counts"], got["outside"]
 			if counts.Rebuilds != erased || counts.Resumes == erased || strings.Contains(counts.Note, "erasure 1") != erased {
 				t.Errorf("got %+v", counts)
 			}
-			if outside.Resumes == erased || !strings.Contains(outside.Note+outside.Problem, "the files sink") {
+			if outside.Resumes || !strings.Contains(outside.Note+outside.Problem, "the files sink") {
 				t.Errorf("got %+v", outside)
 			}
 			s.add("gold/counts")
@@ -328,5 +332,21 @@ func TestOlderStoreWaitsForTheFirstCheckpointOfAnInput(t *testing.T) {
 	s.add("gold/upper", "gold/lower")
 	if s.c.Jobs.Live("lower") == nil {
 		t.Errorf("the reader has ended: %s", s.c.Jobs.Last("lower").Reason)
+	}
+}
+
+// Nothing shows whether the store is current, and a sink could get rows again, so the user must say it.
+func TestRecoveryAsksWhetherTheStoreIsCurrent(t *testing.T) {
+	s := newBackedUpSite(t)
+	s.run("outside.yaml", "flow: outside\n"+numbersFlow+"sink: {files: {path: ROOT/out, format: json}}")
+	s.add()
+	s.must(s.c.Close())
+	s.c = s.start("new")
+	if _, err := s.c.Recover(t.Context(), api.RecoveryRequest{}); !errors.Is(err, api.Refused) || len(s.c.Jobs.Jobs()) > 0 {
+		t.Fatalf("got %v and the jobs %v, want a refusal that changes nothing", err, s.c.Jobs.Jobs())
+	}
+	done, err := s.c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
+	if err != nil || !done.Cluster.Pipelines[0].Resumes {
+		t.Errorf("got %+v, %v, want the job to resume", done.Cluster, err)
 	}
 }

@@ -127,12 +127,12 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 		t.Fatalf("a job of the other cluster's pipeline: %v", err)
 	}
 	s.must(c.Scheduler.SubmitDAG(t.Context(), dagWithFile("mine"), ""))
-	if _, err := c.Recover(t.Context(), api.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "mine") {
+	if _, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent}); err == nil || !strings.Contains(err.Error(), "mine") {
 		t.Fatalf("recovery over a DAG of the new cluster: %v", err)
 	}
 	_, err := c.Schedules().Do(book.Command{Remove: &book.Remove{DAG: "mine"}})
 	s.must(err)
-	plan, err := c.Recover(t.Context(), api.RecoveryRequest{DryRun: true})
+	plan, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent, DryRun: true})
 	s.must(err)
 	if from := plan.Cluster; len(from.Pipelines) != 1 || !from.Pipelines[0].Resumes || !slices.Equal(from.DAGs, []string{"d"}) || len(c.Jobs.Jobs()) != 0 {
 		t.Fatalf("the dry run says %+v, and leaves %d jobs", from, len(c.Jobs.Jobs()))
@@ -141,7 +141,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 
 	// On a busy machine, the old cluster's frequent checkpoints can win every race for the journal.
 	testenv.Eventually(t, "the takeover", func() bool {
-		done, err := c.Recover(t.Context(), api.RecoveryRequest{})
+		done, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
 		s.must(err)
 		problem := done.Cluster.Pipelines[0].Problem
 		if problem != "" && !strings.Contains(problem, "keeps writing to the journal") {
@@ -156,7 +156,7 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 	if reason := old.Jobs.Jobs()[0].Reason; !strings.Contains(reason, c.Jobs.Journals().ID()) {
 		t.Errorf("the old job failed with %q, which does not name the new cluster", reason)
 	}
-	if again, err := c.Recover(t.Context(), api.RecoveryRequest{}); err != nil || again.Cluster != nil {
+	if again, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent}); err != nil || again.Cluster != nil {
 		t.Errorf("a second recovery: %+v, %v", again.Cluster, err)
 	}
 
@@ -167,11 +167,11 @@ func TestRecoverTakesEverythingFromRunningCluster(t *testing.T) {
 		s.must(err)
 	}
 	pause(false)
-	if _, err := old.Recover(t.Context(), api.RecoveryRequest{}); err == nil || !strings.Contains(err.Error(), "pause") {
+	if _, err := old.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent}); err == nil || !strings.Contains(err.Error(), "pause") {
 		t.Fatalf("failing back over a resumed DAG: %v", err)
 	}
 	pause(true)
-	_, err = old.Recover(t.Context(), api.RecoveryRequest{})
+	_, err = old.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
 	s.must(err)
 	if _, err := old.Tokens("secret").Who(secret); err == nil {
 		t.Error("a token that the other cluster revoked is valid")
@@ -189,7 +189,7 @@ func TestSupersededClusterKeepsItsSchedule(t *testing.T) {
 	d := dagWithFile("d")
 	d.Schedule.When = "0 0 1 1 *"
 	s.must(old.Scheduler.SubmitDAG(t.Context(), d, ""))
-	_, err := c.Recover(t.Context(), api.RecoveryRequest{})
+	_, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
 	s.must(err)
 	testenv.Eventually(t, "the old cluster to pause its DAG", func() bool { return dagOf(old, "d").Paused })
 	if dagOf(old, "d").Next == 0 {
@@ -210,7 +210,7 @@ func TestRecoveryDoesNotRepeatTaskWithoutRetries(t *testing.T) {
 	s.must(errors.Join(c.backups.Save(t.Context()), c.Close()))
 	c = s.start("new")
 	defer c.Close()
-	_, err = c.Recover(t.Context(), api.RecoveryRequest{})
+	_, err = c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
 	s.must(err)
 	if got := awaitRun(t, c, "d/r"); !strings.HasPrefix(got, "failed") {
 		t.Errorf("the run is %s, want its task to be lost", got)
@@ -263,7 +263,7 @@ func TestRecoveryWithoutCodeKeepsCheckpoints(t *testing.T) {
 	t.Parallel()
 	s := newSite(t)
 	c := s.start("old")
-	if _, err := c.Recover(t.Context(), api.RecoveryRequest{}); err == nil {
+	if _, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent}); err == nil {
 		t.Error("an empty store was recovered")
 	}
 	_, err := c.Run(t.Context(), RunRequest{Pack: "f"})
@@ -273,7 +273,7 @@ func TestRecoveryWithoutCodeKeepsCheckpoints(t *testing.T) {
 	job := s.job
 	s.job = nil
 	c = s.start("new")
-	done, err := c.Recover(t.Context(), api.RecoveryRequest{})
+	done, err := c.Recover(t.Context(), api.RecoveryRequest{Store: api.StoreIsCurrent})
 	s.must(errors.Join(err, c.Close()))
 	if p := done.Cluster.Pipelines[0]; p.Resumes || !strings.Contains(p.Problem, "weir run") {
 		t.Fatalf("got %+v", p)

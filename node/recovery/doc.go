@@ -11,8 +11,9 @@
 // weir recover compares each job with its Delta tables and views. A job that has not changed them since the backup
 // resumes exactly once. One that has, or that reads the table of a job that does not resume, starts from scratch when
 // its inputs are up to date, and is listed as failed until then. Its tables keep their rows until it has caught up. One
-// that cannot be rebuilt without losing or repeating rows stays failed. If no table is newer, a job resumes unchecked
-// if it has a non-replayable source, or a sink that is no table or was not reached.
+// that cannot be rebuilt without losing or repeating rows stays failed. A job cannot be compared if it has a
+// non-replayable source, or a sink that is no table or was not reached. If no table is newer, the user must then say
+// whether the store is current or a backup.
 //
 // A job is not rebuilt if it was stopped, has a sink that is not a table, or lacks some of its input. Nor is it if a
 // view has had another query since, or if a table has other writers or more history than 10,000 commits or its log can

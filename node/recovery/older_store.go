@@ -26,6 +26,8 @@ import (
 // is older, and so does a later erasure of a job's state. The proof holds for the whole store. A live job is then
 // outdated if its own tables are newer, if it has a sink or a source that cannot tell, or if it reads the table of an
 // outdated job. Package queries decides how such a job continues.
+//
+// Without a proof, only the user knows. If that matters for some job, nothing is recovered until they have said it.
 
 // An Advisor knows the sources and sinks of jobs. queries.OutdatedJobs implements it, and has the details.
 type Advisor interface {
@@ -59,13 +61,14 @@ type verdict struct {
 	history  *journal.History
 	result   *api.RecoveredPipeline
 
+	doubt  string // why it is not known whether the job may resume
 	reason string // with which an outdated job fails
 	next   fsm.Continuation
 	wave   int // it is taken over after the outdated jobs whose tables it reads, so that it finds and awaits them
 }
 
 // judge returns the verdicts for the pipelines of a cluster, in their order.
-func (r *Recoverer) judge(ctx context.Context, s *storedCluster) ([]*verdict, error) {
+func (r *Recoverer) judge(ctx context.Context, s *storedCluster, store string) ([]*verdict, error) {
 	all := make([]*verdict, len(s.histories))
 	for i, h := range s.histories {
 		all[i] = &verdict{history: h, result: &s.Pipelines[i], Outdated: Outdated{Job: h.Job}}
@@ -76,8 +79,14 @@ func (r *Recoverer) judge(ctx context.Context, s *storedCluster) ([]*verdict, er
 	}
 	older := slices.ContainsFunc(all, func(v *verdict) bool { return v.Cause != "" || v.Epoch > v.completed() })
 	for _, v := range withJobs {
-		if older && v.Cause == "" && v.history.Live() && v.Unchecked != nil {
-			v.Cause = "it is unknown what has passed through " + strings.Join(v.Unchecked, " and ") + " since"
+		cannotTell := strings.Join(v.Unchecked, " and ")
+		switch {
+		case v.Cause != "" || !v.history.Live() || v.Unchecked == nil:
+		case older || store == api.StoreIsBackup:
+			v.Cause = "it is unknown what has passed through " + cannotTell + " since"
+		case store != api.StoreIsCurrent:
+			v.doubt = fmt.Sprintf("if the store is an older copy, rows would be repeated or missing, which cannot be "+
+				"checked for %s: say which it is with --store current or --store backup", cannotTell)
 		}
 	}
 	// Each round reaches one more job of a chain. The limit ends a cycle.
@@ -176,9 +185,8 @@ func (v *verdict) describe() {
 		p.Resumes, p.Rebuilds, p.Note = false, true, v.Cause
 	case v.reason != "":
 		p.Resumes, p.Problem = false, v.reason
-	case p.Resumes && v.Unchecked != nil:
-		p.Note = "if the store is an older copy, rows may be repeated or missing, which was not checked for " +
-			strings.Join(v.Unchecked, " and ")
+	case v.doubt != "":
+		p.Resumes, p.Problem = false, v.doubt
 	}
 }
 

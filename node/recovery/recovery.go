@@ -89,11 +89,14 @@ func (r *Recoverer) Recover(ctx context.Context, req api.RecoveryRequest) (done 
 	}
 	var verdicts []*verdict
 	if chosen != nil {
-		if verdicts, err = r.judge(ctx, chosen); err != nil {
+		if verdicts, err = r.judge(ctx, chosen, req.Store); err != nil {
 			return done, err
 		}
 	}
 	for _, v := range verdicts {
+		if v.doubt != "" && v.reason == "" && !req.DryRun {
+			return done, api.Errorf(api.Refused, "nothing was recovered, because of the job %s: %s", v.result.Name, v.doubt)
+		}
 		v.describe()
 	}
 	if chosen != nil && !req.DryRun {

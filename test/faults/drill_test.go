@@ -410,7 +410,7 @@ func (d *drill) awaitRecovered(since time.Time) {
 
 func (d *drill) recoverCluster() (done api.Recovery) {
 	d.w.t.Helper()
-	d.must(json.Unmarshal([]byte(d.retry("recover", "-o", "json")), &done))
+	d.must(json.Unmarshal([]byte(d.retry("recover", "--store", "current", "-o", "json")), &done))
 	return done
 }
 

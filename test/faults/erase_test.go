@@ -134,7 +134,7 @@ func (s erasingShop) kill(r *rand.Rand) string {
 		s.again(name)
 	}
 	s.awaitWorkers()
-	s.project.Weir(s.on("recover")...)
+	s.project.Weir(s.on("recover", "--store", "current")...)
 	return victim
 }
 

@@ -263,7 +263,7 @@ func (s *storm) restore(backup string) {
 	s.awaitWorkers()
 
 	// The Go job also writes a topic, so it is not rebuilt. Its table can be taken back to the backup's checkpoint.
-	said, err := s.weir("recover")
+	said, err := s.weir("recover", "--store", "backup")
 	t.Log("weir recover:\n" + said)
 	advice := restoreAdvice.FindStringSubmatch(said)
 	if err == nil || advice == nil || !regexp.MustCompile(`(?m)^derived .* is rebuilt`).MatchString(said) {

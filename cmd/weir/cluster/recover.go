@@ -25,7 +25,8 @@ and their output continues exactly once.
 
 The store may be a backup that is older than the tables. Jobs that have written since then are
 rebuilt from scratch. If that would lose or repeat rows, a job stays failed, and the result says
-what --force would do with it.
+what --force would do with it. If the tables do not show whether the store is a backup, and a job
+has other sinks, nothing is recovered until --store says it.
 
 If the other cluster still runs, it can no longer commit. Its jobs fail, and it pauses its DAGs.
 
@@ -46,6 +47,8 @@ lost, use weir jobmanager recover on a survivor instead.`,
 	}
 	cmd.Flags().StringVar(&req.From, "from", "", "id of the cluster to recover, if the checkpoint store has several")
 	cmd.Flags().BoolVar(&req.DryRun, "dry-run", false, "show what would be recovered, and change nothing")
+	cmd.Flags().StringVar(&req.Store, "store", "",
+		"current if the lost cluster has used this checkpoint store to its end, or backup if it is an older copy")
 	cmd.Flags().StringVar(&req.Force, "force", "",
 		"start this job, which a recovery has left failed, and accept what its message says")
 	return cmd
@@ -65,7 +68,7 @@ func printRecovery(w io.Writer, done api.Recovery, dryRun bool) {
 			other.ID, other.LastSeen.Format(time.RFC3339), len(other.Pipelines), len(other.DAGs))
 	}
 	for _, name := range done.Unjournaled {
-		fmt.Fprintf(w, "pipeline %s was written by an older weir and is left alone; weir run --take-over resumes it\n", name)
+		fmt.Fprintf(w, "pipeline %s has no journal and is left alone; weir run --take-over resumes it\n", name)
 	}
 }
 
@@ -106,8 +109,6 @@ func resultOf(p api.RecoveredPipeline, dryRun bool) string {
 		return p.Problem
 	case p.Rebuilds:
 		return strings.TrimSuffix(rebuilt+": "+p.Note, ": ")
-	case p.Resumes && p.Note != "":
-		return resumes + " unchecked: " + p.Note
 	case p.Resumes:
 		return resumes
 	}
