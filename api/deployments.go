@@ -23,7 +23,7 @@ type Deployment struct {
 	Done   int `json:"done"`
 	Failed int `json:"failed"`
 
-	Report *DeploymentReport `json:"report,omitempty" doc:"Earlier releases send none."`
+	Report *DeploymentReport `json:"report,omitempty"`
 }
 
 // Interrupted is the state of a Deployment that has stopped without recording its end. No record has it.

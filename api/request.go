@@ -136,7 +136,7 @@ func (c *Client) sendTo(ctx context.Context, server *url.URL, r request) (respon
 	if body != nil {
 		req.Header.Set("Content-Type", mediaType)
 	}
-	req.Header.Set("User-Agent", "weir") // released versions send Go's default, by which a cluster knows them
+	req.Header.Set("User-Agent", "weir")
 	req.Header.Set(CredentialsHeader, maskCredentials)
 	if ctx.Value(credentialsKey{}) != nil {
 		req.Header.Set(CredentialsHeader, IncludeCredentials)

@@ -184,7 +184,7 @@ func (c *Cluster) checkConnectors(s *jobmanager.Submission, every time.Duration,
 				errs = append(errs, fmt.Errorf("operator %q: %w", op.Name, err))
 			}
 		}
-		op.Connector.AwaitedBy = "" // the log does not need it, and an older job manager would not know it
+		op.Connector.AwaitedBy = "" // the log does not need it
 	}
 	return c.opts.Secrets.HideError(errors.Join(errs...))
 }

@@ -329,8 +329,7 @@ func (p *jobPlanner) preview(s *Step) error {
 			s.Loses = append(s.Loses, lostReader(r))
 		}
 	}
-	rebuilds := slices.ContainsFunc(answer.Nodes, func(n model.NodeFate) bool { return n.Fate == change.Rebuilt })
-	rebuilds = rebuilds && answer.Changes == nil // an older cluster has only the nodes
+	rebuilds := false
 	s.request.Ways = waysOf(answer)
 	for _, c := range answer.Changes {
 		computed := c.View && (c.Way == api.WayCreate || c.Way == api.WayDerive)

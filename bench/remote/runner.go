@@ -81,7 +81,7 @@ func (r *Runner) run(
 	request.Options.Checkpoint.Interval = r.Interval
 	job, err := r.API.RunJob(context.WithoutCancel(ctx), request) // or an interrupt would lose the id of the job
 	if err != nil {
-		return result, fmt.Errorf("the cluster does not run the job %s, which older versions of weir lack: %w", Pack, err)
+		return result, fmt.Errorf("the cluster does not run the job %s: %w", Pack, err)
 	}
 	defer cleanUp(ctx, &err, "the pipeline "+request.Name, func(ctx context.Context) error {
 		_, err := r.API.ChangeLease(ctx, string(job.Job), api.LeaseChange{Action: model.LeaseDiscard})

@@ -8,7 +8,7 @@ import (
 )
 
 // The messages by which commits drive the jobs that read them. They exist since version Fleets. A node gets a Notice
-// only after a Report with Tables, and sends TablesChanged only after a Notice, so no older process sees either.
+// only after a Report with Tables, and sends TablesChanged only after a Notice.
 type (
 	// Notice tells an attempt what the job manager knows of tables that it reads. It is only a hint.
 	Notice struct {

@@ -21,7 +21,7 @@ type Erasure struct {
 	Unreached []Unreached      `json:"unreached,omitempty"`
 	Warnings  []string         `json:"warnings,omitempty" doc:"What it does to the rows of other people."`
 
-	Search *ErasureSearch `json:"search,omitempty" doc:"It is missing until the end, and in erasures of earlier releases."`
+	Search *ErasureSearch `json:"search,omitempty" doc:"It is missing until the end, and if no search has run."`
 	Proved bool           `json:"proved,omitempty" doc:"The search has read all that Weir stores and found nothing, and all of it was reached."`
 }
 

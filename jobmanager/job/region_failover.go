@@ -181,7 +181,7 @@ func (f *failover) reserveNumber() {
 	}
 	f.propose(fsm.Command{Reserve: c}, func(a Done) {
 		r.counted = true
-		if a.Err != nil && f.attempt.isIn(running) && f.region != nil { // an older job manager may not know the entry
+		if a.Err != nil && f.attempt.isIn(running) && f.region != nil {
 			f.attempt.end(outcome{phase: fsm.Restarting, reason: r.reason()})
 		} else if f.region == r {
 			f.journal.persistWithRetry(BeforeDeploy, func() {

@@ -258,11 +258,11 @@ func (s *Service) Unchecked(d api.Dataset) (all []string) {
 	add(shares, "jumps, until %d checkpoints have had rows", health.BaselineWindows)
 	add(volume, "the volume, until this hour has been counted a week before")
 	add(w.Count(health.Nulls) == 0 && (written || d.Kind == api.TableDataset),
-		"nulls, which Go jobs, tasks and older nodes do not count")
+		"nulls, which Go jobs and tasks do not count")
 	add(w.Count(health.FieldAppeared) == 0 && !written && d.Kind != api.TableDataset,
 		"fields, which are counted only in JSON and Avro records that SQL jobs and flows read")
 	add(w.Count(health.FieldAppeared) >= health.MaxFields, "new fields, because there are %d already", health.MaxFields)
 	add(len(w.Partitions) == 0 && !written && (d.Kind == api.TopicDataset || d.Kind == lineage.PatternDataset),
-		"partitions, which are not counted for a pattern of topics or by older nodes")
+		"partitions, which are not counted for a pattern of topics")
 	return all
 }

@@ -12,7 +12,6 @@ import (
 	"github.com/weirstream/weir/deltalake/urlstore"
 	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
-	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node/datasets"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/optimize"
@@ -170,19 +169,4 @@ func (q *Planner) previousSourceOf(source dataflow.Operator, before *dataflow.Gr
 func (q *Planner) readsSame(a, b dataflow.Operator) bool {
 	connectors := q.Datasets.Connectors()
 	return a.Connector.Kind == b.Connector.Kind && slices.Equal(connectors.Datasets(a), connectors.Datasets(b))
-}
-
-// checkWorkers refuses a Go job whose worker process was built by a weir that cannot replace the rows of a table. It
-// finds out by previewing the replacing graph in the running process.
-func (r rebuild) checkWorkers(ctx context.Context, s jobmanager.Submission) error {
-	workerCommand, err := r.q.Packs.Command(s.Pack)
-	if err != nil || workerCommand == nil || r.Upgrade != nil || r.last.Phase != fsm.Running {
-		return err
-	}
-	r.startReplacing(&s.Graph, 0)
-	trial, err := r.q.Jobs.Preview(ctx, s, r.last.ID)
-	if err == nil && trial.Refused != "" {
-		err = fmt.Errorf("the process of the job %s cannot rebuild its tables; if an older weir built it, build it again: %s", s.Pipeline, trial.Refused)
-	}
-	return err
 }

@@ -267,7 +267,7 @@ func (r rebuild) planFromScratch(ctx context.Context, s jobmanager.Submission) (
 	if err != nil {
 		return nil, err
 	}
-	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s, from), r.checkWorkers(ctx, s))
+	return &s, errors.Join(r.q.MayTouch(ctx, &s), r.checkInputs(ctx, &s, from))
 }
 
 // submit pins the history that the rebuild gives up, and then starts the job of a submission.

@@ -19,11 +19,10 @@ import (
 // of the old rows, and if it stays behind that, it waits until the leader has seen that no job upstream is stopped.
 
 // setOldWatermarks passes each replacing sink the watermark of the rows that it replaces, so that it does not replace
-// them before it has the same windows. It does nothing if an older weir may run the sink.
+// them before it has the same windows.
 func (r rebuild) setOldWatermarks(ctx context.Context, s *jobmanager.Submission) {
-	workerCommand, _ := r.q.Packs.Command(s.Pack)
 	from, err := r.q.LastCheckpoint(ctx, r.last.ID)
-	if err != nil || from == nil || workerCommand != nil {
+	if err != nil || from == nil {
 		return
 	}
 	// A job that ends must publish by then. The last windows of a drained job were closed by its end, and not by input.

@@ -104,7 +104,7 @@ func (b *Bootstrap) begin() error {
 func (b *Bootstrap) replace(l *load, def *dataflow.Operator) (err error) {
 	m := b.Manifest
 	if def.Layout == nil {
-		return errors.New("the job does not describe its state, because it was built by an older weir or not all job managers are upgraded")
+		return errors.New("the job does not describe its state: build it again")
 	}
 	was := m.Plan.Graph.Operator(def.Name)
 	l.inBase = was != nil && b.opts.Base != nil

@@ -85,8 +85,7 @@ func Get(ctx context.Context, from *checkpoint.Source, name dataflow.OperatorID,
 	isText := len(encoded) > 0 && encoded[0] > 1 // no stored key of columns begins like that
 	if err == nil && !got.Found && isText && s.hasOpaqueKeys(&from.Manifest.Plan.Graph) {
 		return nil, fmt.Errorf("the keys of operator %q are binary, and the checkpoint names no columns for them: "+
-			"if an older weir submitted the job, run weir upgrade and take a checkpoint; "+
-			"otherwise its keys are whole rows, which only weir state export shows", name)
+			"weir state export shows them", name)
 	}
 	return got, err
 }

@@ -325,7 +325,7 @@ func printDatasets(w io.Writer, s api.ProjectStatus) {
 	}
 }
 
-// lagColumns returns the last two columns, unless they would be empty, as they are for an older cluster.
+// lagColumns returns the last two columns, unless they would be empty.
 func lagColumns(all []api.DatasetStatus) (heading string, cells func(api.DatasetStatus) string) {
 	if slices.ContainsFunc(all, func(d api.DatasetStatus) bool { return d.EndToEndLag != nil || d.FreshnessGoal != 0 }) {
 		return "\tEND-TO-END LAG\tGOAL", lagAndGoal

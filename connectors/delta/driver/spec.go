@@ -128,7 +128,7 @@ var sinkOptions = []spec.Option{
 	{Name: "table_name", Verbatim: true, Doc: "The name in the metadata of a new table."},
 	{Name: "table_description", Verbatim: true, Doc: "The description in the metadata of a new table."},
 	{Name: "properties", Type: spec.Map, Verbatim: true, Doc: "Properties of a new table, such as `{delta.enableChangeDataFeed: true}`."},
-	{Name: "named", Type: spec.Boolean, Internal: true},    // tells older task managers that the path may be a name as in SQL
+	{Name: "named", Type: spec.Boolean, Internal: true},    // the path may be a name as in SQL; stored graphs have it
 	{Name: "in_order", Type: spec.Boolean, Internal: true}, // the last row of a key wins
 	{Name: "columns", Internal: true, Verbatim: true},      // the schema of rows that have no Go type
 	{Name: replaceOption, Type: spec.Integer, Internal: true},

@@ -214,7 +214,7 @@ func (m *Membership) once(ctx context.Context, address string) (joined bool, lea
 	if len(w.JobManagers) > 0 {
 		c.silence = c.lease / 2 // the rest is for finding the next one
 	}
-	m.hold(c, asked, w.Stamps)
+	m.hold(c, asked)
 	for _, msg := range m.worker.Running() {
 		c.out.Put(msg)
 	}

@@ -15,8 +15,6 @@ import (
 //
 //   - the task manager sends stamps of its own clock, and counts from the newest that came back;
 //   - the job manager counts from when it last heard the task manager, which is later.
-//
-// Where either is too old to know stamps, the task manager counts from when it last heard the job manager.
 
 // stampMark begins a line with a stamp, in nanoseconds.
 const stampMark = '@'
@@ -33,8 +31,6 @@ func (c *conn) hear(line []byte) error {
 	now := c.clock.Monotonic()
 	c.heard.Store(int64(now))
 	switch {
-	case c.renew != nil && !c.stamps:
-		c.renew(now)
 	case line[0] != stampMark:
 	case c.renew != nil:
 		sent, err := stampOf(line)
@@ -77,8 +73,8 @@ func (m *Members) has(x *member) bool {
 }
 
 // hold makes a connection renew the lease. asked is when the task manager said hello on it.
-func (m *Membership) hold(c *conn, asked time.Duration, stamps bool) {
-	c.stamps = stamps
+func (m *Membership) hold(c *conn, asked time.Duration) {
+	c.stamps = true
 	c.renew = func(from time.Duration) {
 		m.until = from + c.lease
 		m.worker.Renew(m.left())

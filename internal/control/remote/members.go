@@ -206,7 +206,7 @@ func (m *Members) serve(c *conn) {
 		return
 	}
 	m.opts.Log.Info("a task manager joined", "name", x.Name, "node", x.Node, "slots", x.Slots, "build", x.Build)
-	answer := welcome{Node: x.Node, Lease: c.lease, Config: m.opts.Config, Term: m.opts.Term, Mark: m.opts.Mark, Stamps: h.Nth > 0}
+	answer := welcome{Node: x.Node, Lease: c.lease, Config: m.opts.Config, Term: m.opts.Term, Mark: m.opts.Mark, Stamps: true}
 	if m.opts.Others != nil {
 		answer.JobManagers = m.opts.Others()
 	}

@@ -69,7 +69,7 @@ type hello struct {
 	Term dataflow.Term `json:"term,omitempty"` // of the job manager that gave it its node
 	Now  time.Time     `json:"now,omitzero"`
 
-	Nth int `json:"nth,omitempty"` // of its process; 0: that knows neither stamps nor welcome.Stop
+	Nth int `json:"nth,omitempty"` // of its process
 }
 
 type welcome struct {
@@ -83,7 +83,7 @@ type welcome struct {
 	Leader      string        `json:"leader,omitempty"`       // it is to ask there; it did not join here
 
 	Mark   string `json:"mark,omitempty"`   // beside Config, for a task manager starts anew when that changes
-	Stamps bool   `json:"stamps,omitempty"` // they are sent back
+	Stamps bool   `json:"stamps,omitempty"` // they are sent back; the previous release asks
 	Stop   bool   `json:"stop,omitempty"`   // it is to end what it runs, and ask again
 }
 
