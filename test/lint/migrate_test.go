@@ -7,17 +7,18 @@ import (
 
 // restorers are the packages that restore or open stored things, and what they convert.
 var restorers = map[string]string{
-	"catalog":              "locations with a #",
-	"flow/flowjob":         "the dialect of a stored flow",
-	"node/statetable":      "tables of exported state",
-	"project":              "the SQL files of a stored revision",
-	"project/change":       "the definitions of the views in a checkpoint",
-	"project/sqljob":       "the members and the text of a stored SQL job",
-	"sql":                  "the definition of a materialized view",
-	"sql/internal/lake":    "the query of a stored view",
-	"sql/internal/matview": "the types of a view with a schedule",
-	"sql/internal/verify":  "the values of a view that an earlier planner has planned",
-	"taskmanager/pack":     "the manifests of Go packs",
+	"catalog":                 "locations with a #",
+	"connectors/files/driver": "positions",
+	"flow/flowjob":            "the dialect of a stored flow",
+	"node/statetable":         "tables of exported state",
+	"project":                 "the SQL files of a stored revision",
+	"project/change":          "the definitions of the views in a checkpoint",
+	"project/sqljob":          "the members and the text of a stored SQL job",
+	"sql":                     "the definition of a materialized view",
+	"sql/internal/lake":       "the query of a stored view",
+	"sql/internal/matview":    "the types of a view with a schedule",
+	"sql/internal/verify":     "the values of a view that an earlier planner has planned",
+	"taskmanager/pack":        "the manifests of Go packs",
 }
 
 // Only the code that restores or opens stored things knows the forms of earlier releases.

@@ -384,13 +384,6 @@ func (v *visit) fault(err error, counts bool) error {
 func (v *visit) resume() error {
 	s, form := v.split, v.rows.form
 	v.at, v.line = s.from, s.fromLine
-	if s.fromRaw {
-		at, err := v.text.Decoded(v.at)
-		if err != nil {
-			return err
-		}
-		v.at, s.fromRaw = at, false
-	}
 	if v.at <= form.Body {
 		v.at, v.line = form.Body, form.Lines
 		return nil // Form left the text there

@@ -100,12 +100,12 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	switch {
 	case h.last:
 		s.ended = h.before
-		s.next, s.line, s.raw, s.done = h.at, h.line, false, !s.queued && h.visit == s.visits
+		s.next, s.line, s.done = h.at, h.line, !s.queued && h.visit == s.visits
 		s.gone = s.gone || s.lost && s.done
 	case h.fault == nil:
-		s.next, s.line, s.raw, s.ended = 0, 0, false, mark{}
+		s.next, s.line, s.ended = 0, 0, mark{}
 	case h.rows != nil:
-		s.next, s.line, s.raw, s.ended = h.end, after(h.line, 1), false, mark{}
+		s.next, s.line, s.ended = h.end, after(h.line, 1), mark{}
 	}
 	if h.fault == nil || h.rows != nil {
 		s.of = h.file
@@ -189,7 +189,7 @@ func (r *reader) skipTo(data []byte, line int64) {
 	h.line = line
 	h.data, r.unended = data, len(read) > 0 && read[len(read)-1] != h.rows.form.End
 	r.mu.Lock()
-	h.split.next, h.split.line, h.split.raw, h.split.ended = h.at, h.line, false, mark{}
+	h.split.next, h.split.line, h.split.ended = h.at, h.line, mark{}
 	h.split.of = h.file
 	if len(read) > 0 && !isEnd(read[len(read)-1]) {
 		h.split.ended = endOf(read)

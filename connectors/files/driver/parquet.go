@@ -18,8 +18,7 @@ import (
 // A reader of record.Rows hands out the columns of Parquet files as they are. It resumes by the number of rows, which
 // a position holds as its line, because the offset in the JSON text of the file is not known without making that text.
 
-// withinRows is the position's offset of a file that such a reader has begun and not finished. Older releases refuse it,
-// where they would misread a number.
+// withinRows is the position's offset of a file that such a reader has begun and not finished.
 const withinRows = -1
 
 // batches queues the rows of a Parquet file, from the first one that was not queued yet.
@@ -137,7 +136,7 @@ func (r *reader) advance(taken, all int) {
 	h := &r.head
 	h.row, h.at, h.line = h.row+taken, h.at+int64(taken), h.line+int64(taken)
 	r.mu.Lock()
-	h.split.next, h.split.line, h.split.raw, h.split.ended, h.split.of = h.at, h.line, false, mark{}, h.file
+	h.split.next, h.split.line, h.split.ended, h.split.of = h.at, h.line, mark{}, h.file
 	r.mu.Unlock()
 	if h.row == all {
 		r.head = chunk{}

@@ -9,7 +9,9 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/textfile"
 	"github.com/weirstream/weir/internal/landing"
+	"github.com/weirstream/weir/internal/migrate"
 	"github.com/weirstream/weir/stream/spi"
 )
 
@@ -18,7 +20,7 @@ type position struct {
 	Next int64 `json:"next"`           // offset behind the last record
 	Size int64 `json:"size"`           // bytes of the file
 	Line int64 `json:"line"`           // lines before Next, plus 1; 0: unknown
-	Text bool  `json:"text"`           // Next counts the text; older releases counted the file's bytes
+	Text bool  `json:"text"`           // always set: see migrate.FilesPosition
 	Done bool  `json:"done"`           // nothing was left
 	More bool  `json:"more,omitempty"` // the job was looking for more files
 	Mod  int64 `json:"mod,omitempty"`  // when the file was written last, of one that goes away when it was read
@@ -46,27 +48,36 @@ type position struct {
 func (r *reader) restore(states []dataflow.SplitState) error {
 	names := r.names(states)
 	for _, st := range states {
+		path, owned := cmp.Or(names[st.Split], st.Split), spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism)
+		stored, err := migrate.FilesPosition(st.Position, func(at int64) (int64, error) {
+			if !owned || at == 0 {
+				return at, nil
+			}
+			return r.textOffset(path, at)
+		})
+		if err != nil {
+			return fmt.Errorf("%s: cannot resume within %s: %w", sourceWho, path, err)
+		}
 		var p position
-		err := json.Unmarshal(st.Position, &p)
+		err = json.Unmarshal(stored, &p)
 		if p.Next == withinRows && r.countsRows() {
 			p.Next = p.Line - 1
 		}
-		if err != nil || p.Next < 0 || p.Next > p.Size && !p.Text {
+		if err != nil || p.Next < 0 || !p.Text {
 			return fmt.Errorf("%s: restored state of split %q is damaged: %q", sourceWho, st.Split, st.Position)
 		}
 		r.lastPass = max(r.lastPass, p.Pass)
-		if !spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism) {
+		if !owned {
 			continue
 		}
 		if r.hiddenFolder(st.Split) != "" { // an older release took it, and it must be neither read nor deleted
 			continue
 		}
-		path := cmp.Or(names[st.Split], st.Split)
 		if path == st.Split && overwritten(names, path) {
 			r.env.Log.Warn("files source: another file took the name of one that was read", "path", path, "read to its end", p.Done)
 			continue
 		}
-		done, again := p.Done || !p.Text && p.Next == p.Size, false
+		done, again := p.Done, false
 		if done && r.after != afterKeep && p.Mod != 0 {
 			info, err := r.disk.Stat(path)
 			if err != nil && !errors.Is(err, fs.ErrNotExist) { // to forget the file would be to read it again
@@ -89,7 +100,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 				return fmt.Errorf("%s: %s had %d bytes at the checkpoint and has %d now: files must not change", sourceWho, path, p.Size, info.Size())
 			}
 		}
-		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, raw: !p.Text, fromRaw: !p.Text, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
+		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.stamp, s.overwritten = stamp{p.Size, p.Listed, p.Tag}, p.Resent
 		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
@@ -103,6 +114,23 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		r.take(s)
 	}
 	return nil
+}
+
+// textOffset returns the offset in the text of a file of one of its bytes. It leaves a missing file to restore.
+func (r *reader) textOffset(path string, at int64) (int64, error) {
+	file, err := r.disk.Open(path)
+	if errors.Is(err, fs.ErrNotExist) {
+		return at, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	text, err := textfile.New(file, r.form.Encoding, r.form.AnyBytes)
+	if err != nil {
+		return 0, err
+	}
+	defer text.Close()
+	return text.Decoded(at)
 }
 
 // Snapshot returns the position in every file owned.
@@ -127,9 +155,7 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 	if pass != 0 {
 		text += fmt.Sprintf(`,"pass":%d`, pass)
 	}
-	if !s.raw {
-		text += `,"text":true`
-	}
+	text += `,"text":true`
 	if s.damaged && goes {
 		text += `,"damaged":true`
 	}

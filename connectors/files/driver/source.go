@@ -284,7 +284,6 @@ type split struct {
 	lost    bool        // another file took its name: it goes when what was read of it is handed out
 	next    int64       // offset in the text after the last record handed out
 	line    int64       // lines before next; -1: unknown
-	raw     bool        // next counts bytes of the file, not of its text: an older release's position
 	done    bool        // all that was there has been handed out
 	ended   mark        // of the text before next, if the file ended there when it was read
 	of      samefile.ID // the file that next counts in, where another one may take its place; zero: id
@@ -297,7 +296,6 @@ type split struct {
 
 	from     int64 // offset up to which records were queued
 	fromLine int64
-	fromRaw  bool
 	before   mark          // of the text before from
 	again    bool          // it had been read to its end before
 	size     int64         // bytes of the file when it was last read
