@@ -213,7 +213,7 @@ func TestRecordingOfAirflow(t *testing.T) {
 // The Python in the binary is typed.
 func TestTypes(t *testing.T) {
 	testenv.QuickPart(t, "airflow")
-	cmd := exec.Command(python(t), "-m", "mypy", "--strict", "--ignore-missing-imports", "--python-version", "3.10", "--cache-dir", t.TempDir(), "airflow")
+	cmd := exec.Command(python(t), "-m", "mypy", "--strict", "--ignore-missing-imports", "--python-version", "3.11", "--cache-dir", t.TempDir(), "airflow")
 	cmd.Dir = "python"
 	if out, err := cmd.CombinedOutput(); err != nil {
 		t.Errorf("%v: %s", err, out)

@@ -12,7 +12,7 @@ import tempfile
 import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any
 
 from pyspark.sql.connect.client.retries import DefaultPolicy
 from pyspark.sql.connect.session import SparkSession
@@ -20,14 +20,13 @@ from pyspark.sql.connect.session import SparkSession
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get("WEIR_BIN", ROOT / "bin")).resolve()
 PATIENCE = 300
-T = TypeVar("T")
 
 # As weir run does. Without it, foreachBatch runs on the server: see test_notebook.py.
 sys.path.append(str(ROOT / "sql/connect/batches"))
 importlib.import_module("weir_batches").install()
 
 
-def eventually(what: str, check: Callable[[], T | None]) -> T:
+def eventually[T](what: str, check: Callable[[], T | None]) -> T:
     """Returns the first true result of check."""
     deadline = time.monotonic() + PATIENCE
     while not (found := check()):

@@ -5,7 +5,7 @@ import sys
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
-from datetime import date, datetime, timezone
+from datetime import UTC, date, datetime
 from decimal import Decimal
 from typing import Any
 
@@ -21,7 +21,7 @@ WHEN = datetime(2026, 1, 31, 1, 2, 3, 456789)
 COLUMNS = "id bigint, s text, x float8, ok bool, day date, local timestamp without time zone, seen timestamptz, b bytea"
 NAMES = [column.split()[0] for column in COLUMNS.split(",")]
 ROWS: list[tuple[Any, ...]] = [
-    (1, "it's\t\"é\"\\\n", 0.1, True, date(2026, 1, 31), WHEN, WHEN.replace(tzinfo=timezone.utc), b"\x00\\\xff"),
+    (1, "it's\t\"é\"\\\n", 0.1, True, date(2026, 1, 31), WHEN, WHEN.replace(tzinfo=UTC), b"\x00\\\xff"),
     (2**53 + 1, None, None, None, None, None, None, None),
 ]
 TABLE = pyarrow.Table.from_pylist([dict(zip(NAMES, row, strict=True)) for row in ROWS])

@@ -37,7 +37,7 @@ def leaf() -> Type:
         return decimal.Decimal(integer(64)).scaleb(-3)
 
     def instant(micros: int) -> datetime.datetime:
-        return moment(micros).replace(tzinfo=datetime.timezone.utc)
+        return moment(micros).replace(tzinfo=datetime.UTC)
 
     leaves: list[Type] = [
         ("boolean", lambda: rng.random() < 0.5),

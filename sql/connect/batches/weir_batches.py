@@ -132,7 +132,7 @@ class _Listeners(queries.StreamingQueryListenerBus):  # type: ignore[misc, unuse
         with self._lock:
             if self._listener_bus:
                 self._followed[query.runId] = query, set()
-                now = datetime.datetime.now(datetime.timezone.utc).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
+                now = datetime.datetime.now(datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%f")[:-3] + "Z"
                 self._post(events.QueryStartedEvent, query, name=query.name, timestamp=now)
 
     def _post(self, kind: Any, query: Any, **fields: Any) -> None:

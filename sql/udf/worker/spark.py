@@ -173,7 +173,8 @@ class UDF:
 
     def to_table(self, rows: pa.StructArray) -> Any:
         if self.form == PANDAS and self.method is UDF.map_groups:  # as in Spark, integers with nulls become floats
-            return pd.concat(map(self.to_column, rows.flatten(), rows.type.names), axis=1, keys=rows.type.names)
+            columns = [self.to_column(*pair) for pair in zip(rows.flatten(), rows.type.names, strict=True)]
+            return pd.concat(columns, axis=1, keys=rows.type.names)
         table = self.to_column(rows, "rows", frames=True)
         if self.form == PANDAS:
             return table

@@ -287,7 +287,7 @@ def same(got: Any, want: Any) -> bool:
         got = dict(got)
         return want.keys() <= got.keys() and all(same(value, want.get(key)) for key, value in got.items())
     if isinstance(want, list) and got is not None:
-        return len(got) == len(want) and all(map(same, got, want))
+        return len(got) == len(want) and all(same(a, b) for a, b in zip(got, want, strict=True))
     return type(got) is type(want) and (
         got == want or (isinstance(got, float) and math.isnan(got) and math.isnan(want))
     )

@@ -50,8 +50,8 @@ def main() -> None:
 
 def enter_environment(order: dict[str, Any]) -> None:
     """Starts again in an environment that has the client. The packages of this interpreter come after its own."""
-    if sys.version_info < (3, 10):  # noqa: UP036
-        sys.exit(f"weir: PySpark needs Python 3.10, and {sys.executable} is older: name another with --python")
+    if sys.version_info < (3, 14):  # noqa: UP036
+        sys.exit(f"weir: PySpark needs Python 3.14, and {sys.executable} is older: name another with --python")
     from weir_worker import environment, errors
 
     try:

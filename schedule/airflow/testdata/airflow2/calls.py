@@ -3,7 +3,7 @@
 import linecache
 import os
 from collections.abc import Sequence
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 
 import airflow
 from airflow import DAG, models
@@ -13,7 +13,7 @@ from airflow.hooks.base import BaseHook
 from airflow.models import Connection, DagRun, TaskInstance, Variable
 from airflow.operators.python import get_current_context
 
-FIRST, SECOND = (datetime(2026, 3, day, tzinfo=timezone.utc) for day in (1, 2))
+FIRST, SECOND = (datetime(2026, 3, day, tzinfo=UTC) for day in (1, 2))
 weekly = DAG("weekly", schedule_interval="@weekly", start_date=FIRST)
 
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 import time
 from collections.abc import Iterator
-from datetime import datetime, timedelta, timezone
+from datetime import UTC, datetime, timedelta, timezone
 from typing import Any
 
 from airflow.sdk.timezone import coerce_datetime
@@ -158,7 +158,7 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
         notes.add(f"the runs of {name} are computed in advance: submit the DAG again before {unlisted:%F}")
     elif not _kind(timetable):
         notes.add(f"the runs of {name} are computed in advance: it has {len(runs)}")
-    first = runs[0].run_after if runs else datetime.now(timezone.utc)
+    first = runs[0].run_after if runs else datetime.now(UTC)
     past = [] if restriction.catchup else _past(timetable, restriction, first, MAX_LISTED - len(runs))
     if not runs and not past:
         return {}
@@ -174,7 +174,7 @@ def _listed(timetable: Any, restriction: Any, notes: Findings) -> dict[str, Any]
 
 def _coming(timetable: Any, restriction: Any) -> tuple[list[Any], datetime | None]:
     """Returns the runs to schedule, and when the first one is due that is not among them."""
-    now, deadline = datetime.now(timezone.utc), time.monotonic() + PATIENCE
+    now, deadline = datetime.now(UTC), time.monotonic() + PATIENCE
     runs: list[Any] = []
     for run in _runs(timetable, restriction):
         enough, full = run.run_after > now + timedelta(days=MIN_DAYS_LISTED), len(runs) == MAX_LISTED

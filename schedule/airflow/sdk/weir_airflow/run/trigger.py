@@ -6,7 +6,7 @@ import asyncio
 import pkgutil
 import signal
 import traceback
-from datetime import datetime, timezone
+from datetime import UTC, datetime
 from typing import Any
 
 import pendulum
@@ -49,7 +49,7 @@ async def supervise(trigger: Any, log: Any) -> Any:
     """Returns the first event, or None after the time-out."""
     event = asyncio.ensure_future(first_event(trigger))
     asyncio.get_running_loop().add_signal_handler(signal.SIGHUP, event.cancel)
-    left = (trigger.timeout_after - datetime.now(timezone.utc)).total_seconds() if trigger.timeout_after else None
+    left = (trigger.timeout_after - datetime.now(UTC)).total_seconds() if trigger.timeout_after else None
     try:
         await asyncio.wait([event], timeout=left)
         if event.cancelled() and hasattr(trigger, "on_kill"):  # since Airflow 3.3
