@@ -25,7 +25,7 @@ func (p *planner) planRecord() {
 		{"alerts", p.before.Alerts, now.Alerts, len(p.before.Alerts)+len(now.Alerts) == 0},
 		{"identities", p.before.Identities, now.Identities, len(p.before.Identities)+len(now.Identities) == 0},
 		{"places that are unrelated to identities", p.before.Unrelated, now.Unrelated, false},
-		{"findings, audit or erasure", p.before.Checks, now.Checks, false},
+		{"findings, audit or erasure", p.before.Checks, now.Checks, p.before.Revision == 0},
 		{"the address for OpenLineage events", p.before.OpenLineage, now.OpenLineage, false},
 	} {
 		if !part.empty && digestOf(part.before) != digestOf(part.now) {
