@@ -1,6 +1,7 @@
 package sql
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -37,4 +38,20 @@ func TestFailedChangeNamesItsCast(t *testing.T) {
 		rows = tt.rows
 	}
 	answers(t, s, "SELECT n, s FROM t ORDER BY id", rows...)
+}
+
+// A generated column fails where Spark fails, and is null only if its rule asks for that.
+func TestGeneratedColumnIsNotNullForAFailure(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	for rule, tried := range map[string]string{"10 / n": "try_divide(10, n)", "cast(s as int)": "try_cast(s as int)"} {
+		create := "CREATE OR REPLACE TABLE t (n int, s string, g double GENERATED ALWAYS AS (%s))"
+		const insert = "INSERT INTO t (n, s) VALUES (0, 'none')"
+		ask(t, s, fmt.Sprintf(create, rule))
+		if err := s.Run(t.Context(), insert, &record{}); err == nil {
+			t.Errorf("%s has a value", rule)
+		}
+		ask(t, s, fmt.Sprintf(create, tried)+";"+insert)
+		answers(t, s, "SELECT g IS NULL FROM t", "true")
+	}
 }

@@ -108,3 +108,13 @@ func TestSurprisesNeedADialect(t *testing.T) {
 		check(t, parse("dialect: spark\n", tt.value))
 	}
 }
+
+// A failover of the dead letters that cannot work is a mistake, but does not stop a flow that is stored with it.
+func TestFailoverOfTheQueueMustWork(t *testing.T) {
+	text := []byte("flow: f\nsource: {kafka: a}\nsink: console\nerrors: {files: /a, failover: {console: {}}}")
+	if _, err := flow.Parse("f.yaml", text); !strings.Contains(fmt.Sprint(err), "a failover needs two sinks") {
+		t.Errorf("got %v", err)
+	}
+	_, err := flowjob.Open(builtin.Connectors(), "f.yaml", text)
+	check(t, err)
+}

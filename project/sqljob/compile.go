@@ -48,7 +48,7 @@ type Options struct {
 
 // Compile makes a job of the text of the file at a path. Mistakes in the text are flowjob.Faults.
 func Compile(ctx context.Context, path string, text []byte, o Options) (*Job, error) {
-	sql := strings.TrimPrefix(string(text), "\ufeff")
+	sql := string(text)
 	if o.Tables == nil {
 		o.Tables = TablesOf(ctx, o.Connectors.LakeStores(), o.Lake)
 	}
@@ -165,7 +165,7 @@ const longestOpening = 64
 
 // KindOf tells jobs from batch scripts by their words, so that it also works for a text with mistakes.
 func KindOf(text []byte) Kind {
-	sql := strings.TrimPrefix(string(text), "\ufeff")
+	sql := string(text)
 	return max(kindOf(sql), kindOf(strings.ReplaceAll(sql, "\n"+syntax.CellSeparator, "\n;--")))
 }
 

@@ -142,7 +142,7 @@ func TestKindOf(t *testing.T) {
 		tables + "SELECT * FROM orders":                          Query,
 		"EXPLAIN INSERT INTO t SELECT 1":                         Query,
 		tables + "INSERT INTO copies SELEKT":                     Writer,
-		"\ufeffcreate or refresh streaming table t as":           Writer,
+		"create or refresh streaming table t as":                 Writer,
 		"SET 'pipeline.name' = 'x'; INSERT INTO a TABLE b":       Writer,
 	} {
 		if got := KindOf([]byte(text)); got != want {
