@@ -178,7 +178,7 @@ func TestVerifySkipsOnlyColumnsWithTheTimeOfArrival(t *testing.T) {
 	}{
 		{"SELECT n, year(now()) AS Seen FROM t JOIN range(3) ON n = id", Equal, "any value of Seen"},
 		{"SELECT n + 1 AS n, year(now()) AS Seen FROM t", Different, "missing|1|2"},
-		{"SELECT any_value(n) + 1 AS n, 7 AS Seen FROM t", Unverifiable, "its job runs a stored plan"},
+		{"SELECT length(regexp_substr('ab', '.*')) + n AS n, 7 AS Seen FROM t", Unverifiable, "its job runs a stored plan"},
 		{"SELECT n, 7 AS Seen FROM STREAM t WHERE n < year(now())", Unverifiable, "not deterministic"},
 		{"SELECT DISTINCT n, year(now()) AS Seen FROM STREAM t", Unverifiable, "not deterministic"},
 	} {

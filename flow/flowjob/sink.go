@@ -230,7 +230,8 @@ func (c *compiler) typedRows(s *sink, in *shape, reshaped bool) *shape {
 	if !c.clean(func() {
 		for _, f := range in.node.Schema.Fields {
 			if in.isUntyped(f.Name) {
-				c.at(s.key, "the type of column %s is not known: declare it at the source, fields: {%s: string}, or cast it, \"cast(%s as string)\"", f.Name, f.Name, f.Name)
+				c.at(s.key, "the type of column %s is not known: declare the fields that it comes from at the source, "+
+					"as in fields: {NAME: string}, or cast its value, as in \"cast(%[1]s as decimal(18,6))\"", f.Name)
 			}
 		}
 	}) {
