@@ -475,16 +475,16 @@ func TestGraphUnchangedPlanRequests(t *testing.T) {
 	}
 }
 
-func TestGraphFolderWarnsOfARenamedFlow(t *testing.T) {
+func TestGraphFolderRefusesARenamedFlow(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	r := newGraphRig(t)
 	r.must(os.Remove(r.path("p/weir.yaml")))
 	for _, name := range []string{"first", "second"} {
 		r.write("p/f.yaml", "flow: "+name+"\nsource: {kafka: {topic: in, fields: {id: long}}}\n"+
 			"steps: [{select: [id]}]\nsink: {delta: raw}\n")
-		_, said, err := r.weir("apply", r.path("p"))
-		if err != nil || strings.Contains(said, "weir stop first") != (name == "second") {
-			t.Errorf("%s: got %v, and the warnings %q", name, err, said)
+		said, _, err := r.weir("apply", r.path("p"))
+		if renamed := name == "second"; (err != nil) != renamed || strings.Contains(said, "keep the name first") != renamed {
+			t.Errorf("%s: got %v, and %q", name, err, said)
 		}
 	}
 }

@@ -237,6 +237,8 @@ func (x *change) describe(s *project.FolderStep) {
 	loses := func(f job.Fate) bool { return f.Fate == job.Dropped || len(f.Dropped) > 0 }
 	rebuilds := func(f jobmanager.NodeFate) bool { return f.Fate == planner.Rebuilt }
 	switch {
+	case s.Action == project.Start && s.Refused != "":
+		x.Does, x.Why = "refused", s.Refused
 	case s.Action == project.Start:
 		x.Does, x.Why = "start", "it is not running"
 	case s.Action == "":
