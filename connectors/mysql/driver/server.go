@@ -2,7 +2,6 @@ package driver
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"fmt"
 	"maps"
@@ -35,7 +34,8 @@ type config struct {
 // parameters are what a connection can say, by the names that MySQL's own clients have for it.
 var parameters = []spec.Option{
 	{Name: "host", Required: true}, {Name: "port", Type: spec.Integer, Min: 1, Default: "3306"}, {Name: "user", Default: "root"}, {Name: "password"}, {Name: "database", Required: true},
-	{Name: "ssl-mode", Type: spec.Choice, Choices: []string{"DISABLED", "REQUIRED", "VERIFY_IDENTITY"}, Default: "DISABLED"}, {Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
+	{Name: "ssl-mode", Type: spec.Choice, Choices: []string{"DISABLED", "PREFERRED", "REQUIRED", "VERIFY_IDENTITY"}, Default: "PREFERRED"},
+	{Name: "ssl-ca"}, {Name: "ssl-cert"}, {Name: "ssl-key"},
 }
 
 // connection reads connections.mysql.NAME.
@@ -80,11 +80,9 @@ type session struct {
 func (s *server) connect(ctx context.Context) (*session, error) {
 	var c *client.Conn
 	address := net.JoinHostPort(s.cfg.host, strconv.Itoa(int(s.cfg.port)))
-	err := s.cfg.tls.try(func(secure *tls.Config) (err error) {
-		c, err = client.ConnectWithContext(ctx, address, s.cfg.login.Reveal(), s.cfg.password.Reveal(), s.cfg.database, 10*time.Second, func(c *client.Conn) error {
-			c.SetTLSConfig(secure)
-			return nil
-		})
+	err := s.cfg.tls.try(func(secure client.Option) (err error) {
+		c, err = client.ConnectWithContext(ctx, address, s.cfg.login.Reveal(), s.cfg.password.Reveal(), s.cfg.database,
+			10*time.Second, secure)
 		return err
 	})
 	if err != nil {

@@ -7,9 +7,11 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 
+	"github.com/go-mysql-org/go-mysql/client"
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/weirstream/weir/connectors/internal/changes"
@@ -19,37 +21,33 @@ import (
 // security is how a connection uses TLS.
 type security struct {
 	config *tls.Config // nil: it does not
-	// optional is set for a client certificate without ssl-mode and ssl-ca. MySQL's own clients then use TLS if the server
-	// offers it. Earlier releases ignored such a certificate, so it must not keep a connection from working.
+	// optional lets a server that offers no TLS be used without. A handshake that fails is an error all the same.
 	optional bool
 	plain    atomic.Bool // the last connection has done without the optional TLS
 
-	ignored []string          // warnings about parameters that have no effect
-	warn    func(text string) // takes later warnings; may be nil
+	ignored []string // warnings about parameters that have no effect
 }
 
 // read takes the ssl parameters of a connection.
 func (s *security) read(o option.Set, host string) error {
 	ignore := func(parameter, why string) {
 		if o.Has(parameter) {
-			s.ignored = append(s.ignored, ignoredParameter(parameter, why))
+			s.ignored = append(s.ignored, fmt.Sprintf("the MySQL connection ignores %s, because %s", parameter, why))
 		}
 	}
 	mode := o.Text("ssl-mode")
-	s.optional = !o.Has("ssl-mode") && !o.Has("ssl-ca") && o.Has("ssl-cert")
 	switch {
-	case s.optional:
 	case mode == "DISABLED" && !o.Has("ssl-ca"):
 		ignore("ssl-cert", "it does not use TLS: set ssl-mode to REQUIRED or VERIFY_IDENTITY")
 		ignore("ssl-key", "it does not use TLS")
 		return nil
 	case mode == "DISABLED":
 		ignore("ssl-mode", "ssl-ca turns on TLS as VERIFY_IDENTITY does")
-	case mode == "REQUIRED":
-		ignore("ssl-ca", "the ssl-mode REQUIRED does not verify the server: set VERIFY_IDENTITY")
 	}
-	// As with MySQL's clients, REQUIRED only encrypts.
-	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host, InsecureSkipVerify: mode == "REQUIRED" || s.optional}
+	s.optional = mode == "PREFERRED" && !o.Has("ssl-ca") && !o.Has("ssl-cert")
+	// As with MySQL's clients, PREFERRED and REQUIRED alone only encrypt.
+	checksHost := mode == "VERIFY_IDENTITY" || o.Has("ssl-ca") && mode != "REQUIRED"
+	config := &tls.Config{MinVersion: tls.VersionTLS12, ServerName: host, InsecureSkipVerify: !checksHost}
 	if o.Has("ssl-ca") {
 		pem, err := os.ReadFile(o.Text("ssl-ca"))
 		config.RootCAs = x509.NewCertPool()
@@ -59,13 +57,12 @@ func (s *security) read(o option.Set, host string) error {
 		if err != nil {
 			return fmt.Errorf("ssl-ca: %w", err)
 		}
+		if !checksHost {
+			config.VerifyConnection = signedBy(config.RootCAs)
+		}
 	}
 	if o.Has("ssl-cert") {
 		pair, err := tls.LoadX509KeyPair(o.Text("ssl-cert"), o.Text("ssl-key"))
-		if err != nil && s.optional {
-			ignore("ssl-cert", fmt.Sprintf("it cannot be read with ssl-key (%v), and does not use TLS", err))
-			return nil
-		}
 		if err != nil {
 			return fmt.Errorf("ssl-cert: %w", err)
 		}
@@ -77,36 +74,41 @@ func (s *security) read(o option.Set, host string) error {
 	return nil
 }
 
-func ignoredParameter(name, why string) string {
-	return fmt.Sprintf("the MySQL connection ignores %s, because %s", name, why)
+// signedBy returns a check of the server's certificate that leaves out its name, as MySQL's VERIFY_CA does.
+func signedBy(roots *x509.CertPool) func(tls.ConnectionState) error {
+	return func(state tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+		for _, c := range state.PeerCertificates[1:] {
+			o.Intermediates.AddCert(c)
+		}
+		_, err := state.PeerCertificates[0].Verify(o)
+		return err
+	}
 }
 
-// try calls connect with the connection's configuration, and once more with nil if the server refuses optional TLS.
-func (s *security) try(connect func(*tls.Config) error) error {
-	if !s.optional || s.config == nil {
-		return connect(s.config)
+// try calls connect with the connection's configuration, and once more without if TLS is optional and the server has
+// greeted it without offering any.
+func (s *security) try(connect func(client.Option) error) error {
+	var attempt *client.Conn
+	err := connect(func(c *client.Conn) error {
+		attempt = c
+		c.SetTLSConfig(s.config)
+		return nil
+	})
+	plain := err != nil && s.optional && offersNoTLS(attempt)
+	if err == nil || plain {
+		s.plain.Store(plain)
 	}
-	// A server that distrusts the certificate may close the connection before its alert is read.
-	config, presented := s.config.Clone(), false
-	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-		presented = true
-		return &config.Certificates[0], nil
-	}
-	err := connect(config)
-	refused := err != nil && !errors.As(err, new(*mysql.MyError)) && (presented || aboutTLS(err))
-	if wasPlain := s.plain.Swap(refused); refused && !wasPlain && s.warn != nil {
-		s.warn(ignoredParameter("ssl-cert", fmt.Sprintf("TLS has failed (%v), so Weir logs in without it: set ssl-mode to REQUIRED to prevent that", err)))
-	}
-	if refused {
-		return connect(nil)
+	if plain {
+		return connect(func(*client.Conn) error { return nil })
 	}
 	return err
 }
 
-// aboutTLS reports whether a connection failed in its TLS handshake. It goes by the text, because go-mysql and
-// crypto/tls give most of these errors no type.
-func aboutTLS(err error) bool {
-	return strings.Contains(err.Error(), "does not support TLS") || strings.Contains(err.Error(), "tls: ")
+// offersNoTLS reports whether the greeting of a server has arrived, and lacks the capability. c may be nil.
+func offersNoTLS(c *client.Conn) bool {
+	return c != nil && c.CapabilityString() != "" &&
+		!slices.Contains(strings.Split(c.CapabilityString(), "|"), mysql.CapNames[mysql.CLIENT_SSL])
 }
 
 // current returns the configuration with which the last connection was made.
@@ -117,8 +119,5 @@ func (s *security) current() *tls.Config {
 	return s.config
 }
 
-// logTo logs the warnings about a connection, now and later.
-func (c *config) logTo(log *slog.Logger) {
-	c.tls.warn = func(text string) { changes.LogIgnored(log, c.Connection, []string{text}) }
-	changes.LogIgnored(log, c.Connection, c.tls.ignored)
-}
+// logTo logs the warnings about a connection.
+func (c *config) logTo(log *slog.Logger) { changes.LogIgnored(log, c.Connection, c.tls.ignored) }

@@ -114,7 +114,11 @@ func connection(name string, settings map[string]string) (*pgconn.Config, error)
 	if url == "" {
 		url = strings.Join(said, " ")
 	}
-	c, err := pgconn.ParseConfig(url)
+	url, err := withSSLMode(url)
+	var c *pgconn.Config
+	if err == nil {
+		c, err = pgconn.ParseConfig(url)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("postgres connection %q: %w", name, err)
 	}
@@ -128,6 +132,31 @@ func connection(name string, settings map[string]string) (*pgconn.Config, error)
 
 // urlParameter matches a parameter in both of libpq's forms of a connection string.
 var urlParameter = regexp.MustCompile(`(?:^|[?&\s])(\w+)\s*=\s*'?([^&\s']*)`)
+
+// withSSLMode gives a connection string with certificates the sslmode that uses them. libpq's default, prefer, would
+// verify no server, and go on without TLS if that fails.
+func withSSLMode(url string) (string, error) {
+	given := map[string]string{}
+	for _, m := range urlParameter.FindAllStringSubmatch(url, -1) {
+		given[strings.ToLower(m[1])] = m[2]
+	}
+	certificate, mode := "sslrootcert", "verify-full"
+	if given[certificate] == "" {
+		certificate, mode = "sslcert", "require"
+	}
+	switch {
+	case given[certificate] == "":
+		return url, nil
+	case given["sslmode"] == "allow" || given["sslmode"] == "prefer":
+		return "", fmt.Errorf("with the sslmode %s, it may connect without %s: set sslmode to %s, or remove %[2]s",
+			given["sslmode"], certificate, mode)
+	case given["sslmode"] != "":
+		return url, nil
+	case strings.HasPrefix(url, "postgres://") || strings.HasPrefix(url, "postgresql://"):
+		return url + "&sslmode=" + mode, nil
+	}
+	return url + " sslmode=" + mode, nil
+}
 
 // ignoredParameters returns a warning for each parameter of a connection that has no effect in its configuration c.
 func ignoredParameters(name string, settings map[string]string, c *pgconn.Config) (warnings []string) {
@@ -151,9 +180,6 @@ func ignoredParameters(name string, settings map[string]string, c *pgconn.Config
 	}
 	if secure == nil {
 		ignore("it does not use TLS: set sslmode", "sslcert", "sslkey", "sslpassword", "sslrootcert")
-	}
-	if secure != nil && secure.InsecureSkipVerify && secure.VerifyPeerCertificate == nil {
-		ignore("its sslmode does not verify the server: set verify-full", "sslrootcert")
 	}
 	if secure != nil && len(secure.Certificates) == 0 {
 		ignore("it has no client certificate: set sslcert and sslkey", "sslpassword")

@@ -109,9 +109,9 @@ func TestEveryParameterHasAnEffect(t *testing.T) {
 		{"", "dbname", "shop", ""}, {"", "sslmode", "disable", ""}, {"", "connect_timeout", "7", ""},
 		{"", "target_session_attrs", "read-write", ""}, {"", "application_name", "mine", ""},
 		{"sslmode=verify-ca", "sslrootcert", cert, ""}, {"sslmode=require", "sslrootcert", cert, ""},
-		{"", "sslrootcert", cert, "does not verify the server"},
+		{"", "sslrootcert", cert, ""},
 		{"sslmode=disable", "sslrootcert", cert, "does not use TLS"},
-		{"sslkey=" + key, "sslcert", cert, ""}, {"sslmode=allow sslcert=" + cert, "sslkey", key, ""},
+		{"sslkey=" + key, "sslcert", cert, ""}, {"sslmode=require sslcert=" + cert, "sslkey", key, ""},
 		{"sslmode=disable sslkey=" + key, "sslcert", cert, "ignores sslcert"},
 		{"sslmode=disable " + pair, "sslpassword", "p", "ignores sslpassword"},
 		{"", "sslpassword", "p", "no client certificate"},
@@ -149,5 +149,24 @@ func TestEveryParameterHasAnEffect(t *testing.T) {
 	}
 	if len(untested) > 0 {
 		t.Errorf("no effect is declared for %v", untested)
+	}
+}
+
+// A connection with a certificate never goes on without TLS, and one with an authority verifies the server.
+func TestCertificatesNeedTLS(t *testing.T) {
+	cert, key := batchtest.Certificate(t)
+	for url, verifies := range map[string]bool{
+		"host=db.invalid sslrootcert=" + cert:                           true,
+		"postgres://db.invalid/shop?sslrootcert=" + cert:                true,
+		"postgres://db.invalid/shop?sslcert=" + cert + "&sslkey=" + key: false,
+	} {
+		c, err := connection("c", map[string]string{"connections.postgres.c.url": url})
+		if err != nil || c.TLSConfig == nil || len(c.Fallbacks) > 0 || c.TLSConfig.InsecureSkipVerify == verifies {
+			t.Errorf("%s: got %+v, %v", url, c, err)
+		}
+	}
+	prefer := map[string]string{"connections.postgres.c.url": "host=db.invalid sslmode=prefer sslrootcert=" + cert}
+	if _, err := connection("c", prefer); err == nil {
+		t.Error("an authority is accepted with a mode that ignores it")
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -38,8 +39,10 @@ func (db *Database) connectMySQL(ctx context.Context, u *url.URL, p properties) 
 	}
 	address, database := net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "3306")), strings.TrimPrefix(u.Path, "/")
 	for _, encryption := range attempts {
+		attempt := new(client.Conn)
 		c.Conn, err = client.ConnectWithContext(ctx, address, user, password, database, 30*time.Second,
 			func(c *client.Conn) error {
+				attempt = c
 				c.SetTLSConfig(encryption)
 				return nil
 			})
@@ -47,7 +50,9 @@ func (db *Database) connectMySQL(ctx context.Context, u *url.URL, p properties) 
 			db.connection = c
 			return db.Run(ctx, "SET NAMES utf8mb4", "SET autocommit = 1, sql_select_limit = 18446744073709551615")
 		}
-		if errors.As(err, new(*mysql.MyError)) || errors.As(err, new(*net.OpError)) { // and not the lack of TLS
+		// Only a server that has greeted without offering TLS is asked again without it.
+		offered := attempt.CapabilityString()
+		if offered == "" || slices.Contains(strings.Split(offered, "|"), mysql.CapNames[mysql.CLIENT_SSL]) {
 			break
 		}
 	}
