@@ -40,7 +40,7 @@ podAnnotations: {team: data}
 podSecurityContext: {runAsUser: 1000680000, fsGroup: null}
 extraVolumes: [{name: scratch, emptyDir: {}}]
 extraVolumeMounts: [{name: scratch, mountPath: /scratch}]
-ingress: {enabled: true, hosts: [{host: weir.example.com}]}
+ingress: {enabled: true, hosts: [{host: weir.example.com}], tls: [{hosts: [weir.example.com]}]}
 networkPolicy: {enabled: true}
 `
 

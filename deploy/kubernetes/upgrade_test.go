@@ -11,30 +11,30 @@ import (
 	"github.com/weirstream/weir/test/rig"
 )
 
-// firstChart is the last commit that changed chart 0.1.0.
-const firstChart = "17174301"
+// previousRelease is the commit whose chart is installed first.
+const previousRelease = "4f757cd2"
 
-// valuesOfFirstChart set each value that chart 0.1.0 has, besides those of newRelease.
-const valuesOfFirstChart = `image: example.com/weir:v1
+// installedValues are set besides those of newRelease.
+const installedValues = `image: example.com/weir:v1
 pullPolicy: Always
 kafka: 127.0.0.1:9
 keys: weir-keys
 serviceAccount: weir
-env: [{name: WEIR_LEAVE_WITHIN, value: 2m}]
 config: {lease: 10s, keep-jobs: 5}
 jobManagers: {count: "3", storage: 1Gi, storageClass: fast, resources: {limits: {memory: 2Gi}}}
-taskManagers: {count: 2, slots: 2, stateBudget: 64MiB, localStorage: 1Gi, resources: {requests: {cpu: 1}}}
+taskManagers: {count: 2, slots: 2, leaveWithin: 2m, stateBudget: 64MiB, localStorage: 1Gi, resources: {requests: {cpu: 1}}}
 nodeSelector: {disk: ssd}
 tolerations: [{key: weir, operator: Exists}]
 `
 
-// An installation of chart 0.1.0 is upgraded with its values, pod by pod, while a job runs. An update whose job
+// An installation of the previous chart is upgraded with its values, pod by pod, while a job runs. An update whose job
 // manager does not become ready stops at that pod.
 func TestUpgrade(t *testing.T) {
 	testenv.Part(t, "releases")
-	r := newRelease(t, valuesOfFirstChart)
-	rig.Run(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), firstChart, r.dir))
-	r.mustHelm("install", "weir", filepath.Join(r.dir, "deploy/helm/weir"), "-f", r.values)
+	r := newRelease(t, installedValues)
+	rig.Run(t, exec.Command("bash", "-o", "pipefail", "-c", `git -C "$1" archive "$2" deploy/helm | tar x -C "$3"`, "bash", testenv.Root(t), previousRelease, r.dir))
+	r.mustHelm("install", "weir", filepath.Join(r.dir, "deploy/helm/weir"), "-f", r.values,
+		"--set", "image=example.com/weir:v0")
 	r.awaitRollout()
 	// The input is in the bucket, because a job that reads a local folder is not moved back to a replaced pod.
 	rig.WriteFile(t, filepath.Join(r.inputFolder, "1.jsonl"), "{\"id\": 1}\n")
@@ -44,7 +44,7 @@ func TestUpgrade(t *testing.T) {
 	old := r.matching(nil)
 
 	t.Log("helm upgrade --reuse-values, which has none of the new defaults")
-	r.mustHelm("upgrade", "weir", r.chart, "--reuse-values")
+	r.mustHelm("upgrade", "weir", r.chart, "--reuse-values", "--set", "image=example.com/weir:v1")
 	r.awaitRollout()
 	for _, p := range old {
 		if !p.gone.Load() {

@@ -155,7 +155,7 @@ def check_network_policy() -> None:
 
 
 def check_ingress_and_monitor() -> None:
-    tls = [{"secretName": "public", "hosts": ["a.example.com"]}]
+    tls = [{"secretName": "public", "hosts": ["*.example.com"]}]
     hosts = [{"host": "a.example.com"}, {"host": "b.example.com", "paths": [{"path": "/api", "pathType": "Exact"}]}]
     ingress = {"enabled": True, "className": "nginx", "annotations": {"a": "b"}, "hosts": hosts, "tls": tls}
     monitor = {"enabled": True, "tokenSecret": "viewer", "labels": {"release": "prometheus"}}
@@ -181,6 +181,12 @@ def check_ingress_and_monitor() -> None:
 def check_refusals() -> None:
     mistakes: dict[str, dict[str, Any]] = {
         "ingress.hosts is missing": {"ingress": {"enabled": True}},
+        "ingress.tls is missing": {"ingress": {"enabled": True, "hosts": [{"host": "a.example.com"}]}},
+        "ingress.tls lacks the host a.example.com": {
+            "ingress": {"enabled": True, "hosts": [{"host": "a.example.com"}], "tls": [{"hosts": ["b.example.com"]}]}
+        },
+        "set taskManagers.leaveWithin": {"env": [{"name": "WEIR_LEAVE_WITHIN", "value": "2m"}]},
+        "--reset-then-reuse-values": {"networkPolicy": None},
         "serviceMonitor.tokenSecret is missing": {"serviceMonitor": {"enabled": True}},
         "'afinity' not allowed": {"sql": {"afinity": {}}},
         "/taskManagers/extraVolumes": {"taskManagers": {"extraVolumes": {"name": "a"}}},

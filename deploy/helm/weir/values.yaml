@@ -64,6 +64,8 @@ sql:
   memory: 1GiB     # for each running query
   # connections: 1000
   # queries: 4     # that run at a time; if only connections is set, as many as those
+  # timeZone: UTC  # needed if the projects have different zones
+  # operators: postgresql  # or duckdb; without it, a write whose rows depend on the choice is refused
   indexCache: 256MiB # the indexes themselves take ephemeral storage
   service: {type: ClusterIP, port: 5433, annotations: {}}
   resources:
@@ -101,7 +103,7 @@ ingress:
   className: ""
   annotations: {}
   hosts: []        # - host: weir.example.com
-  tls: []          # - {secretName: weir-tls, hosts: [weir.example.com]}
+  tls: []          # required for every host: - {secretName: weir-tls, hosts: [weir.example.com]}
 
 # For the Prometheus Operator. It scrapes all job managers.
 serviceMonitor:

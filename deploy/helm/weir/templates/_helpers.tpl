@@ -1,9 +1,6 @@
 {{- /*
 Templates whose argument is a dict get the chart's context as .root, the component's name as .role, and its values
 as .values.
-
-helm upgrade --reuse-values leaves out the defaults that are newer than the installed chart. So the templates must work
-without each value that chart 0.1.0 lacks, and then do what values.yaml says.
 */ -}}
 
 {{- define "weir.name" -}}{{ .Release.Name | trunc 40 | trimSuffix "-" }}{{- end -}}

@@ -23,7 +23,7 @@ data:
 apiVersion: v1
 kind: Service
 metadata: {{- include "weir.metadata" $self | nindent 2 }}
-    {{- if (.Values.serviceMonitor).enabled }}
+    {{- if .Values.serviceMonitor.enabled }}
     app.kubernetes.io/component: jobmanager
     {{- end }}
 spec:

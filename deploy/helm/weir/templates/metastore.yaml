@@ -1,4 +1,4 @@
-{{- if (.Values.metastore).enabled -}}
+{{- if .Values.metastore.enabled -}}
 {{- /*
 There is never more than one pod, because the server keeps its clients' locks in memory. It uses the cluster secret to
 ask which tables jobs write, before it lets a client drop or rename one.

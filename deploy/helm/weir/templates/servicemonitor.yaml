@@ -1,4 +1,4 @@
-{{- if (.Values.serviceMonitor).enabled -}}
+{{- if .Values.serviceMonitor.enabled -}}
 {{- $m := .Values.serviceMonitor -}}
 {{- $self := dict "root" . "role" "jobmanager" -}}
 {{- $token := required "serviceMonitor.tokenSecret is missing: name a Secret whose key token has the result of weir token create --role viewer" $m.tokenSecret -}}
@@ -14,9 +14,9 @@ spec:
   endpoints:
     - port: api
       scheme: https
-      interval: {{ $m.interval | default "15s" }}
+      interval: {{ $m.interval }}
       authorization: {credentials: {name: {{ quote $token }}, key: token}}
       tlsConfig:
         ca: {secret: {name: {{ quote .Values.keys }}, key: ca.pem}}
-        serverName: {{ $m.serverName | default "localhost" | quote }}
+        serverName: {{ $m.serverName | quote }}
 {{- end }}

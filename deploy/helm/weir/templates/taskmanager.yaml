@@ -1,10 +1,11 @@
+{{- /* Helm renders this file first, so the message comes before any error about a missing value. */ -}}
+{{- if not (hasKey .Values "networkPolicy") }}{{ fail "the chart's defaults are missing: upgrade with --reset-then-reuse-values in place of --reuse-values" }}{{ end -}}
 {{- $n := include "weir.name" . -}}
 {{- $self := dict "root" . "role" "taskmanager" "values" .Values.taskManagers -}}
-{{- $webhooks := (.Values.webhooks).enabled -}}
-{{- $drain := include "weir.seconds" (.Values.taskManagers.drainWithin | default "90s") | int -}}
-{{- $leave := .Values.taskManagers.leaveWithin | default "90s" -}}
-{{- /* With chart 0.1.0, this variable was the way to set it. */ -}}
-{{- range .Values.env }}{{ if and (eq .name "WEIR_LEAVE_WITHIN") .value }}{{ $leave = .value }}{{ end }}{{ end -}}
+{{- $webhooks := .Values.webhooks.enabled -}}
+{{- $drain := include "weir.seconds" .Values.taskManagers.drainWithin | int -}}
+{{- $leave := .Values.taskManagers.leaveWithin -}}
+{{- range .Values.env }}{{ if eq .name "WEIR_LEAVE_WITHIN" }}{{ fail "env has WEIR_LEAVE_WITHIN, which the pods' grace period would not follow: set taskManagers.leaveWithin" }}{{ end }}{{ end -}}
 apiVersion: v1
 kind: Service
 metadata: {{- include "weir.metadata" $self | nindent 2 }}
