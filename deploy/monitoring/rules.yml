@@ -40,6 +40,14 @@ groups:
           summary: "{{ $labels.pipeline }} has had no checkpoint for {{ $value | humanizeDuration }}"
           description: "Its output is not committed either. `weir info {{ $labels.pipeline }}` says why. Set the 10 minutes above the job's own checkpoint interval."
 
+      - alert: WeirNoCheckpointCompletes
+        expr: weir_job_phase{phase="running"} == 1 unless on(pipeline) weir_checkpoint_last_completed_seconds unless on(pipeline) weir_job_idle == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.pipeline }} runs, but none of its recent checkpoints has completed"
+          description: "Its output is not committed either. `weir info {{ $labels.pipeline }}` says why. Set the 10 minutes above the job's own checkpoint interval."
+
       - alert: WeirFallsBehind
         expr: weir_source_lag_records > 100000 and deriv(weir_source_lag_records[15m]) > 0
         for: 15m
