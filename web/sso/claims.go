@@ -24,11 +24,11 @@ func (all claims) text(name string) string {
 
 const verifiedClaim = "email_verified"
 
-// unverified reports whether the provider denies that the address is verified. Some providers send the claim as a
-// string, and some not at all.
-func (all claims) unverified() bool {
+// verified reports whether the provider calls the address verified, and whether it says so at all. Some providers send
+// the claim as a string.
+func (all claims) verified() (verified, said bool) {
 	verified, err := strconv.ParseBool(fmt.Sprint(all[verifiedClaim]))
-	return err == nil && !verified
+	return verified, err == nil
 }
 
 // addUserInfo adds the claims that the provider keeps out of its ID tokens.
@@ -44,7 +44,7 @@ func (all claims) addUserInfo(ctx context.Context, remote *oidc.Provider, tokens
 	if err := info.Claims(&more); err != nil {
 		return err
 	}
-	if more.unverified() {
+	if verified, said := more.verified(); said && !verified {
 		all[verifiedClaim] = false
 	}
 	for name, value := range more {
@@ -55,8 +55,16 @@ func (all claims) addUserInfo(ctx context.Context, remote *oidc.Provider, tokens
 	return nil
 }
 
-func (all claims) errUnverified() error {
-	return fmt.Errorf("the address %s is not verified: verify it at the provider", all.text("email"))
+// checkAddress refuses an address that anybody may have entered, because grants and row filters go by it.
+func (all claims) checkAddress(c Config) error {
+	switch verified, said := all.verified(); {
+	case verified, !c.usesEmail(), !said && c.TrustEmail:
+		return nil
+	case said:
+		return fmt.Errorf("the address %s is not verified: verify it at the provider", all.text("email"))
+	}
+	return fmt.Errorf("the OpenID provider does not say whether %s is verified: an admin can make it send the claim "+
+		"%s, or set --oidc-trust-email if users cannot choose their addresses there", all.text("email"), verifiedClaim)
 }
 
 func (all claims) user(c Config) (token.Caller, error) {
@@ -64,9 +72,6 @@ func (all claims) user(c Config) (token.Caller, error) {
 	if name == "" {
 		return token.Caller{}, fmt.Errorf("the OpenID provider sent no claim %q: check --oidc-name-claim and --oidc-scopes",
 			c.NameClaim)
-	}
-	if c.usesEmail() && all.unverified() {
-		return token.Caller{}, all.errUnverified()
 	}
 	groups, err := all.list(c.GroupsClaim)
 	if err != nil {

@@ -21,6 +21,7 @@ type Config struct {
 	Scopes           []string // besides openid
 	NameClaim        string
 	GroupsClaim      string
+	TrustEmail       bool     // an address counts as verified unless the provider denies it
 	Roles            []string // each is ROLE=GROUP, because the name of a group can have any character
 }
 

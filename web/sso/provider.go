@@ -108,29 +108,29 @@ func (p *Provider) Identify(
 	if err != nil {
 		return who, fmt.Errorf("the OpenID provider's ID token is refused: %w", err)
 	}
-	if remote.UserInfoEndpoint() == "" {
-		return all.user(p.config)
-	}
-	if all[p.config.NameClaim] == nil || all[p.config.GroupsClaim] == nil {
+	hasInfo := remote.UserInfoEndpoint() != ""
+	if hasInfo && (all[p.config.NameClaim] == nil || all[p.config.GroupsClaim] == nil) {
 		if err := all.addUserInfo(ctx, remote, tokens); err != nil {
 			return who, fmt.Errorf("the OpenID provider's UserInfo cannot be used: %w", err)
 		}
-		return all.user(p.config)
+		hasInfo = false // it has nothing more to say
 	}
 	who, err = all.user(p.config)
+	_, said := all.verified()
 	hasAddress := p.config.NameClaim == "email" && known[who.Name] == who.ID // so this login gives them nothing new
-	if err != nil || !p.config.usesEmail() || all[verifiedClaim] != nil || hasAddress {
+	if err != nil || hasAddress && !said {
 		return who, err
 	}
 	// Some providers say only in UserInfo whether the address is verified. Others refuse this client there, which
 	// counts as not saying it. A provider that fails to answer has not said so yet.
-	err = all.addUserInfo(ctx, remote, tokens)
-	if err != nil && !refusedForGood(err) {
-		return token.Caller{}, fmt.Errorf("the OpenID provider's UserInfo does not say whether %s is verified: %w",
-			all.text("email"), err)
+	if hasInfo && !said && p.config.usesEmail() {
+		if err := all.addUserInfo(ctx, remote, tokens); err != nil && !refusedForGood(err) {
+			return token.Caller{}, fmt.Errorf("the OpenID provider's UserInfo does not say whether %s is verified: %w",
+				all.text("email"), err)
+		}
 	}
-	if all.unverified() {
-		return token.Caller{}, all.errUnverified()
+	if err := all.checkAddress(p.config); err != nil {
+		return token.Caller{}, err
 	}
 	return who, nil
 }

@@ -60,12 +60,13 @@ func TestIdentify(t *testing.T) {
 		{"no subject", key, claims{"sub": ""}, "no subject"},
 		{"no name", key, claims{"email": nil}, "--oidc-name-claim"},
 		{"an unverified address", key, claims{"email_verified": false}, "not verified"},
+		{"an address of which nothing is said", key, claims{"email_verified": nil}, "--oidc-trust-email"},
 		{"groups of another type", key, claims{"groups": []int{1}}, "--oidc-groups-claim"},
 		{"too many groups", key, claims{"groups": nil, "_claim_names": claims{"groups": "s"},
 			"_claim_sources": claims{"s": claims{"endpoint": server.URL}}}, "only a reference"},
 	} {
 		all := claims{"iss": server.URL, "aud": "weir", "sub": "1", "exp": int64(1 << 33), "nonce": nonceOf("verifier"),
-			"email": "Anna@example.com", "groups": []string{"staff", "cn=ops,dc=x"}}
+			"email": "Anna@example.com", "email_verified": true, "groups": []string{"staff", "cn=ops,dc=x"}}
 		maps.Copy(all, tt.change)
 		text, err := json.Marshal(all)
 		if err != nil {
@@ -82,7 +83,7 @@ func TestIdentify(t *testing.T) {
 	}
 }
 
-// An address that UserInfo calls unverified is refused. A provider that does not say still logs people in.
+// An address must be verified. A provider that does not say so logs new people in only if it is declared trusted.
 func TestVerificationInUserInfo(t *testing.T) {
 	key := ed25519.NewKeyFromSeed([]byte(strings.Repeat("a", ed25519.SeedSize)))
 	var mux http.ServeMux
@@ -117,16 +118,20 @@ func TestVerificationInUserInfo(t *testing.T) {
 		known              map[string]string
 		want               string // in the error
 	}{
-		{"nobody says", inToken, "200", nil, ""},
+		{"nobody says", inToken, "200", nil, "--oidc-trust-email"},
+		{"trusted: nobody says", inToken, "200", nil, ""},
+		{"trusted: unverified", inToken, denied, nil, "not verified"},
 		{"verified", inToken, `200,"email_verified":true`, nil, ""},
 		{"unverified", inToken, denied, nil, "not verified"},
 		{"unverified as a string", inToken, `200,"email_verified":"false"`, nil, "not verified"},
 		{"the address comes from UserInfo", `,"email_verified":true`, denied + inToken, nil, "not verified"},
 		{"the user has the name already", inToken, denied, holder, ""},
 		{"another user has the name", inToken, denied, map[string]string{"anna@example.com": "user:2"}, "not verified"},
-		{"UserInfo is not for this client", inToken, "401", nil, ""},
+		{"UserInfo is not for this client", inToken, "401", nil, "--oidc-trust-email"},
+		{"trusted: UserInfo is not for this client", inToken, "401", nil, ""},
 		{"UserInfo is down", inToken, "503", nil, "does not say"},
 	} {
+		p.config.TrustEmail = strings.HasPrefix(tt.name, "trusted")
 		id := fmt.Sprintf(`{"iss":%q,"aud":"weir","sub":"1","exp":8589934592,"nonce":%q,"groups":"staff"%s}`,
 			server.URL, nonceOf("v"), tt.claims)
 		who, err := p.Identify(t.Context(), oidctest.SignIDToken(key, "k", oidc.EdDSA, id)+" "+tt.info, "v", tt.known)

@@ -19,6 +19,8 @@ func addOIDC(f *pflag.FlagSet, c *sso.Config) {
 	f.StringSliceVar(&c.Scopes, "oidc-scopes", []string{"email", "profile"}, "scopes to request besides openid")
 	f.StringVar(&c.NameClaim, "oidc-name-claim", "email", "claim with the name of a user, who must be unable to edit it")
 	f.StringVar(&c.GroupsClaim, "oidc-groups-claim", "groups", "claim with the groups of a user")
+	f.BoolVar(&c.TrustEmail, "oidc-trust-email", false,
+		"accept addresses without the claim email_verified, because users cannot choose theirs at the provider")
 }
 
 // openIDProvider returns nil if single sign-on is off.

@@ -20,8 +20,8 @@ export async function startProvider(consoleURL, accounts) {
     jwks: { keys: [privateKey.export({ format: "jwk" })] },
     cookies: { keys: ["the key of the provider's cookies"] },
     pkce: { required: () => true },
-    claims: { openid: ["sub"], email: ["email"], profile: ["groups"] },
-    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, ...accounts[sub] }) }),
+    claims: { openid: ["sub"], email: ["email", "email_verified"], profile: ["groups"] },
+    findAccount: (_, sub) => ({ accountId: sub, claims: () => ({ sub, email_verified: true, ...accounts[sub] }) }),
   });
   provider.use(async (ctx, next) => {
     await next();
