@@ -77,7 +77,7 @@ func (v *Values) expand(text string, literal func(data string) string) string {
 				return literal(data)
 			}
 			if p, ok := v.Parameters[name]; ok {
-				return p
+				return secret.Embed(p, ref, text)
 			}
 			if ref == text && (strings.HasPrefix(name, "secret:") || strings.HasPrefix(name, "env:")) {
 				return name

@@ -15,6 +15,7 @@ import (
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/yamlfile"
 )
 
@@ -282,7 +283,7 @@ func (c *compiler) text(n *yaml.Node) string {
 		if !ok {
 			c.noParameter(n, strings.Index(n.Value, ref), name)
 		}
-		return v
+		return secret.Embed(v, ref, n.Value)
 	})
 }
 

@@ -78,3 +78,19 @@ func TestJSONRoundTrip(t *testing.T) {
 		t.Errorf("a node without the secret made %s", back)
 	}
 }
+
+// A parameter that refers to a secret does so also within a longer option.
+func TestEmbed(t *testing.T) {
+	t.Setenv("KEY", "walnut")
+	for _, tt := range []struct{ value, text, want string }{
+		{"env:KEY", "${p}", "walnut"},
+		{"env:KEY", "Bearer ${p}", "Bearer walnut"},
+		{"${env:KEY}", "Bearer ${p}", "Bearer walnut"},
+		{"KEY", "Bearer ${p}", "Bearer KEY"},
+	} {
+		got, err := New(t.TempDir()).Reveal(strings.Replace(tt.text, "${p}", Embed(tt.value, "${p}", tt.text), 1))
+		if err != nil || got != tt.want {
+			t.Errorf("%s in %s: got %q, %v, want %q", tt.value, tt.text, got, err, tt.want)
+		}
+	}
+}

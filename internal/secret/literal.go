@@ -40,3 +40,12 @@ func Literal(data string) string {
 func LiteralPart(data string) string {
 	return separator + strings.ReplaceAll(data, "${", "$"+separator+"{") + separator
 }
+
+// Embed returns the value of a parameter for a place in a text. Within a longer text, a value that is a reference gets
+// the form in which Reveal finds it there. placeholder is what stands in that place.
+func Embed(value, placeholder, text string) string {
+	if placeholder != text && reference.MatchString(value) {
+		return "${" + value + "}"
+	}
+	return value
+}
