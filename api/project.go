@@ -28,6 +28,7 @@ type Project struct {
 	Resources []Resource `json:"resources" doc:"In the order of their dependencies."`
 	// Settings are the project's connections and alert channels, with the keys of cluster settings.
 	Settings    map[string]string `json:"settings,omitempty"`
+	SettingsBy  string            `json:"settings_by,omitempty" doc:"Who gave their credentials, if not applied_by. The server sets it."`
 	Alerts      []AlertRule       `json:"alerts,omitempty"`
 	OpenLineage string            `json:"openlineage,omitempty" doc:"The URL that gets OpenLineage events."`
 	Rebuilds    []Rebuild         `json:"rebuilds,omitempty" doc:"Those that have not finished, in the order of their dependencies."`
@@ -66,6 +67,14 @@ type Wait struct {
 	Replaced bool   `json:"replaced,omitempty" doc:"The rows of the table are replaced."`
 
 	Renamed map[string]string `json:"renamed,omitempty" doc:"The new names of columns by their old ones, in lower case."`
+}
+
+// SettingsOwner returns the user who gets back the plain-text credentials in the settings.
+func (p *Project) SettingsOwner() string {
+	if p.SettingsBy != "" {
+		return p.SettingsBy
+	}
+	return p.By
 }
 
 // Waits reports whether a job is among Waiting.

@@ -39,8 +39,10 @@ type Person struct {
 	Admin bool   // may do everything
 	// Viewer tells that they write only with a grant or as the owner, even in a database that is open to all.
 	Viewer bool
-	// Analyst tells that they never write, whatever they own or are granted.
+	// Analyst tells that they read only what they own or are granted, and never write.
 	Analyst bool
+	// NeedsGrant tells that they too read only that. It is for a viewer on a server that hands out rows.
+	NeedsGrant bool
 	// ID is never reused, unlike Name. It is empty for the cluster secret, and for tokens that are older than IDs.
 	ID     string
 	Groups []string // as the OpenID provider named them at the last login

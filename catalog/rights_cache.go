@@ -37,8 +37,8 @@ type rightsFile struct {
 	listed, checked time.Duration
 }
 
-// storedRights is the form of rights that are Strict. Older versions would neither enforce those nor keep them, so
-// they find needsNewer where they expect a time, and fail with that text.
+// storedRights is the form of rights that have more than grants on databases. A reader that knows only those would
+// neither enforce nor keep the others, so it finds needsNewer where it expects a time, and fails with that text.
 type storedRights struct {
 	*Rights
 	At      string     `json:"at"`
@@ -48,7 +48,7 @@ type storedRights struct {
 const needsNewer = "these grants need a newer Weir"
 
 func (r *Rights) encode() ([]byte, error) {
-	if !r.Strict() {
+	if len(r.Objects)+len(r.Projects) == 0 {
 		return json.Marshal(r)
 	}
 	return json.Marshal(storedRights{r, needsNewer, &r.At})

@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 )
@@ -48,15 +47,21 @@ func (r *Rights) MayReadAllOf(who, other Person) error {
 	return nil
 }
 
-// Strict reports whether the lake has more than the grants on databases that released versions knew. Those versions
-// showed every operator the errors of jobs and the output of tasks, and let jobs read the lake as files. Scripts may
-// rely on that, so only a strict lake restricts it.
-func (r *Rights) Strict() bool { return len(r.Objects)+len(r.Projects) > 0 }
+// AnyClosed reports whether anything needs a grant. Files, errors and logs are then restricted too, because they are
+// other ways to the same rows.
+func (r *Rights) AnyClosed() bool {
+	for _, g := range r.all {
+		if g.Closed {
+			return true
+		}
+	}
+	return false
+}
 
-// Closed reports whether an object, or a part of it, needs a grant. Otherwise it does not matter who reads it.
+// Closed reports whether an object, or a part of it, needs a grant. Otherwise only analysts and viewers need one to read it.
 func (r *Rights) Closed(on Object) bool {
 	if r.isInternal(on) { // _trash has tables of any database
-		return r.Strict() || slices.ContainsFunc(slices.Collect(maps.Keys(r.Databases)), r.Binds)
+		return r.AnyClosed()
 	}
 	if on.inLake() {
 		return r.Binds(on.Database)
@@ -87,7 +92,7 @@ func (r *Rights) has(who Person, on Object, right Right) bool {
 			closed = closed || g.Covers(on) || on.Covers(g.Object) && !r.has(who, g.Object, right)
 		}
 	}
-	return !closed && (!who.Viewer || !Writes(right))
+	return !closed && !who.Analyst && !who.NeedsGrant && (!who.Viewer || !Writes(right))
 }
 
 func (g *Grants) gives(who Person, right Right) bool {
@@ -120,12 +125,15 @@ func (r *Rights) denial(who Person, on Object, right Right) error {
 	switch {
 	case who.Name == "":
 		return denied("%s is open to some alone, and nobody knows who you are: say a token of the cluster", place)
+	case who.Analyst && !r.Closed(on):
+		return denied("%s has the role analyst, and so reads only what was granted: %s can say GRANT %s ON %s TO %s, "+
+			"which closes it to users without a grant", name, grantor, privilege, target, grantee)
 	case !r.Closed(on):
 		return denied("%s has the role viewer, and so has no right to %s in %s without a grant: use a token with "+
 			"another role, or ask an admin for a grant or for a database of your own", name, right, place)
 	case byTable || !on.inLake():
 		return denied("%s lacks %s on %s: %s can say GRANT %[2]s ON %[3]s TO %[5]s", name, privilege, on, grantor, grantee)
-	case on.Kind == KindTable && right != Create && r.Strict():
+	case on.Kind == KindTable && right != Create && !strings.Contains(on.Name, "{"): // a template is many tables
 		target = on // the smallest grant that helps
 	}
 	return denied("%s has no right to %s in %s: %s can say GRANT %s ON %s TO %s",

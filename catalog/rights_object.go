@@ -94,9 +94,9 @@ func (o Object) topFolder() string {
 // internalFolders are Weir's own. Other names with an underscore may be users' tables.
 var internalFolders = []string{"_archive", "_audit", "_catalog", "_erasures", "_scripts", "_statements", "_trash"}
 
-// isInternal also counts the rows that flows have sampled in _origin, which released versions showed to everyone.
+// isInternal also counts the rows that flows have sampled in _origin, if some of them may come from a closed input.
 func (r *Rights) isInternal(o Object) bool {
-	return slices.Contains(internalFolders, o.topFolder()) || o.topFolder() == "_origin" && r.Strict()
+	return slices.Contains(internalFolders, o.topFolder()) || o.topFolder() == "_origin" && r.AnyClosed()
 }
 
 // Covers reports whether other is o or a part of it.

@@ -17,8 +17,8 @@ func TestStoredProjectGrants(t *testing.T) {
 	for _, project := range []string{"a", "b"} {
 		r.declare(project, nil)
 		err := r.May(Person{Name: "ann", ID: "token:1"}, "gold", Select)
-		if (err == nil) != (project == "a") || !r.Strict() {
-			t.Errorf("without the grant of %s: %v, strict = %v", project, err, r.Strict())
+		if (err == nil) != (project == "a") || !r.AnyClosed() {
+			t.Errorf("without the grant of %s: %v, closed = %v", project, err, r.AnyClosed())
 		}
 	}
 }

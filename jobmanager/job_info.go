@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/checkpoint"
+	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/internal/control"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -86,7 +87,10 @@ func (m *Manager) Job(id string) (Info, error) {
 func (m *Manager) info(j *fsm.Job) Info {
 	i := Info{ID: j.ID, Pipeline: j.Pipeline, Mark: j.Request, Phase: j.Phase, Reason: j.Reason, Attempt: j.Attempt, Restarts: j.Restarts,
 		Submitted: time.UnixMicro(j.Submitted).UTC(), Changed: time.UnixMicro(j.Changed).UTC(), Plan: j.Plan, Params: j.Params, Settings: j.Settings, Pack: j.PackHash, Options: j.Options, Resumed: j.Resumed, After: j.After}
-	i.Abandoned = j.Abandoned
+	i.Abandoned, i.Submitter = j.Abandoned, token.NameOf(j.Access.Submitter)
+	if j.Access.Denied != "" && !j.Phase.Terminal() {
+		i.Denied, i.Reason = j.Access.Denied, j.Access.Denied
+	}
 	if m.opts.Alias != nil {
 		i.Alias = m.opts.Alias(string(j.Pipeline))
 	}

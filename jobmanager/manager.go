@@ -305,6 +305,9 @@ var ErrNoJob = errors.New("jobmanager: no such live job: weir list shows them")
 type endedJobError struct{ job *fsm.Job }
 
 func (e *endedJobError) Error() string {
+	if e.job.Phase == fsm.Suspended && e.job.Access.Denied != "" {
+		return fmt.Sprintf("%s of pipeline %q is suspended: %s", e.job.ID, e.job.Pipeline, e.job.Access.Denied)
+	}
 	if e.job.Phase == fsm.Suspended {
 		return fmt.Sprintf("%s of pipeline %q rests: it goes on when weir is started with it", e.job.ID, e.job.Pipeline)
 	}

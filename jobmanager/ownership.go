@@ -129,7 +129,7 @@ func (m *Manager) resume(name dataflow.Pipeline) error {
 // startUnlessHeld starts the driver of a live job, unless the job must stay suspended.
 func (m *Manager) startUnlessHeld(j *fsm.Job) error {
 	switch {
-	case m.awaitsUpgrade(j):
+	case m.staysSuspended(j):
 	case m.opts.Held == nil || j.Phase == fsm.Cancelling || !m.opts.Held(j.Pipeline):
 		m.startDriver(j)
 	case j.Phase != fsm.Suspended: // it is to be held, but its last job manager was killed before it could suspend it
@@ -293,7 +293,7 @@ func (m *Manager) Recover(ctx context.Context, name dataflow.Pipeline, accept fu
 		return err
 	}
 	j = m.Live(name)
-	if j != nil && !m.awaitsUpgrade(j) {
+	if j != nil && !m.staysSuspended(j) {
 		m.startDriver(j)
 	}
 	return nil

@@ -50,6 +50,9 @@ type Submission struct {
 	staged     *stagedImport // what Restore names, if SubmitFrom has copied it in
 	tookOver   bool          // the pipeline is known from its journal alone
 
+	// Access is as in fsm.Job. Without a submitter, the job keeps that of its pipeline's last job.
+	Access fsm.Access
+
 	Abandoned     string // as in fsm.Job
 	MergesSources bool   // likewise
 
@@ -131,7 +134,7 @@ func (m *Manager) buildSubmit(ctx context.Context, s Submission, p *fsm.Pipeline
 		return nil, err
 	}
 	j := s.job(plan)
-	j.Overrides = m.inheritedOverrides(&s)
+	j.Overrides, j.Access = m.inheritedOverrides(&s), m.accessFor(&s)
 	j.Request = cmp.Or(s.Mark, fmt.Sprintf("%d-%016x", m.term, m.random.nextID()))
 	j.Abandoned, j.MergesSources = s.Abandoned, s.MergesSources
 	j.UntilIdle = s.UntilIdle

@@ -12,10 +12,9 @@ import (
 // This file suspends and resumes single jobs. A suspended, or held, job is still live in the Raft log and keeps its
 // checkpoint, but has no driver and runs no subtasks.
 //
-// Some suspended jobs await an upgrade or an erasure (Options.Waits), and must not run as they are. A new leader does
+// Some suspended jobs await an upgrade, an erasure (Options.Waits) or a grant, and must not run. A new leader does
 // not resume such a job, and a stop ends it at its existing checkpoint. It gets a driver where it cannot end without
-// one: for a cancel, a drain, or a stop without a committed checkpoint. Continue itself does not check whether a job
-// awaits anything.
+// one: for a cancel, a drain, or a stop without a committed checkpoint. Continue itself checks only for the grant.
 
 // Rest ends a job with a checkpoint from which the next job of its pipeline resumes. Unlike the savepoint of Stop, that
 // checkpoint is subject to retention.
@@ -45,8 +44,16 @@ func (m *Manager) Hold(ctx context.Context, id dataflow.JobID) error {
 	return nil
 }
 
-// Continue gives a driver to a live job that has none, which resumes a suspended job.
+// Continue resumes a suspended job, unless its submitter lacks a privilege that it needs.
 func (m *Manager) Continue(id dataflow.JobID) {
+	j := m.machine.job(id)
+	if j != nil && j.Access.Denied == "" {
+		m.wake(id)
+	}
+}
+
+// wake gives a driver to a live job that has none.
+func (m *Manager) wake(id dataflow.JobID) {
 	j := m.machine.job(id)
 	if j != nil && !j.Phase.Terminal() {
 		m.startDriver(j)
@@ -62,12 +69,12 @@ func (m *Manager) awaitsUpgrade(j *fsm.Job) bool {
 // checkpoint with committed output, the job is resumed instead, and the caller must stop it in the usual way.
 func (m *Manager) finishIfAwaiting(ctx context.Context, id dataflow.JobID) (_ checkpoint.Ref, ended bool, _ error) {
 	j := m.machine.job(id)
-	if !m.awaitsUpgrade(j) {
+	if !m.staysSuspended(j) {
 		return checkpoint.Ref{}, false, nil
 	}
 	last := m.machine.pipeline(j.Pipeline).Latest()
 	if _, err := m.driver(id); err == nil || last == nil || !last.Finished {
-		m.Continue(id)
+		m.wake(id)
 		return checkpoint.Ref{}, false, nil
 	}
 	defer m.writeJournal(ctx, j.Pipeline)
@@ -76,7 +83,7 @@ func (m *Manager) finishIfAwaiting(ctx context.Context, id dataflow.JobID) (_ ch
 
 // wakeIfAwaiting gives a job that awaits an upgrade a driver, which it needs in order to be cancelled or drained.
 func (m *Manager) wakeIfAwaiting(id dataflow.JobID) {
-	if m.awaitsUpgrade(m.machine.job(id)) {
-		m.Continue(id)
+	if m.staysSuspended(m.machine.job(id)) {
+		m.wake(id)
 	}
 }

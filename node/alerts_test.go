@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/alert"
 	"github.com/weirstream/weir/schedule/book"
@@ -54,6 +56,45 @@ func TestAlerts(t *testing.T) {
 	}
 	if recovered.Kind != alert.Recovered || recovered.Run != "three" || recovered.Incident != failed.Incident {
 		t.Errorf("got %+v", recovered)
+	}
+}
+
+// An alert goes to whoever reads its channel, so it has no error that may quote a closed table.
+func TestAlertsKeepToTheGrants(t *testing.T) {
+	t.Parallel()
+	told := make(chan string, 2)
+	s := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var a alert.Alert
+		if err := json.NewDecoder(r.Body).Decode(&a); err != nil {
+			t.Error(err)
+		}
+		told <- a.Reason
+	}))
+	defer s.Close()
+	o := Options{Dir: t.TempDir(), Lake: t.TempDir(), Log: testLog(t), Secret: "the secret of this cluster"}
+	o.Settings = map[string]string{"alerts.ops.webhook": s.URL}
+	c, err := Start(t.Context(), o)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	names, err := catalog.Open(t.Context(), o.Lake, clock.Wall())
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, dag := range []string{"open", "closed"} {
+		task := schedule.Task{Name: "a", Process: shellProcess(`echo '{"fail": "CANARY"}' >"$WEIR_ANSWER"; exit 1`, nil)}
+		d := schedule.DAG{Name: dag, Tasks: []schedule.Task{task}, Alerts: schedule.Alerts{Failure: []string{"ops"}}}
+		if err := c.Scheduler.SubmitDAG(t.Context(), d, ""); err != nil {
+			t.Fatal(err)
+		}
+		runDAGOnce(t, c, dag, "r", nil)
+		if reason := <-told; strings.Contains(reason, "CANARY") != (dag == "open") {
+			t.Errorf("the alert of the DAG %s has the reason %q", dag, reason)
+		}
+		if err := names.Grant(t.Context(), catalog.Person{Admin: true}, catalog.Change{On: catalog.OnDatabase("hr")}); err != nil {
+			t.Fatal(err)
+		}
 	}
 }
 

@@ -239,7 +239,7 @@ func (o Options) withDefaults() (_ Options, err error) {
 			return o, fmt.Errorf("signers: %w", err)
 		}
 	}
-	if err := cmp.Or(o.checkDAGSignatures(), access.CheckSettings(o.Settings)); err != nil {
+	if err := access.CheckSettings(o.Settings); err != nil {
 		return o, err
 	}
 	o.Checkpoints = cmp.Or(o.Checkpoints, filepath.Join(o.Dir, "checkpoints"))

@@ -2,7 +2,6 @@ package node
 
 import (
 	"encoding/json"
-	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -45,7 +44,8 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 		{Name: "list", Process: shellProcess(`printf '{"result": ["env:stage", "is ${secret:db}", "key=%s"]}' "$KEY" >"$WEIR_ANSWER"`, map[string]string{"KEY": "${secret:db}"})},
 		{Name: "each", After: []string{"list"}, Map: json.RawMessage(`"list"`), Process: shellProcess(`echo "item $WEIR_ITEM $WEIR_ITEM_JSON" >>`+out, nil)},
 		{Name: "last", After: []string{"each"}, Process: shellProcess(`{ env; cat "$WEIR_RESULTS"; } >>`+out, map[string]string{
-			"JOINED": "${a}${b}", "NAMED": "secret:${b}", "MIXED": "${secret:db} ${c}", "OWN": "${own}"})},
+			"JOINED": "${a}${b}", "NAMED": "secret:${b}", "MIXED": "${secret:db} ${c}", "OWN": "${own}",
+			"WITHIN": "Bearer ${own}"})},
 	}}
 	if err := c.Scheduler.SubmitDAG(t.Context(), d, "me"); err != nil {
 		t.Fatal(err)
@@ -56,7 +56,8 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 		t.Fatal(ended, err)
 	}
 	for _, want := range []string{`item env:stage "env:stage"`, `item is ${secret:db} "is ${secret:db}"`, `item key=swordfish "key=swordfish"`,
-		"JOINED=secret:db\n", "NAMED=secret:db\n", "MIXED=swordfish ${secret:db}\n", "OWN=swordfish\n", `"c":"${secret:db}"`,
+		"JOINED=secret:db\n", "NAMED=secret:db\n", "MIXED=swordfish ${secret:db}\n", "OWN=swordfish\n",
+		"WITHIN=Bearer swordfish\n", `"c":"${secret:db}"`,
 		`["env:stage","is ${secret:db}","key=swordfish"]`} {
 		if !strings.Contains(string(got), want) {
 			t.Errorf("no task saw %q; the run: %s", want, ended)
@@ -70,7 +71,7 @@ func TestOnlyTheDAGNamesSecrets(t *testing.T) {
 	})
 }
 
-// A cluster that requires it runs the processes only of DAGs that a signer signed, whenever those were submitted.
+// A cluster with signers runs the processes only of DAGs that a signer signed, whenever those were submitted.
 func TestSignedDAGs(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
@@ -111,18 +112,6 @@ func TestSignedDAGs(t *testing.T) {
 	}
 
 	opts.Signers = []string{trusted}
-	if c, err = Start(t.Context(), opts); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Scheduler.SubmitDAG(t.Context(), dag("foreign", "other"), "me"); err == nil {
-		t.Error("a DAG with an untrusted key is accepted")
-	}
-	ended := runDAGOnce(t, c, "earlier", "first", nil)
-	if err := errors.Join(os.Remove(at("earlier")), c.Close()); err != nil {
-		t.Fatalf("an unsigned DAG without the setting: %s: %v", ended, err)
-	}
-
-	opts.Settings = map[string]string{dagSignatures: "true"}
 	if c, err = Start(t.Context(), opts); err != nil {
 		t.Fatal(err)
 	}

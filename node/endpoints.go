@@ -26,12 +26,16 @@ type packPlans struct {
 func (packPlans) IsPlanned(g *dataflow.Graph) bool { return steps.IsFile(g) }
 
 // Endpoints returns what the job in a pack reads, writes and executes. It returns nothing for a Go job.
-func (pp packPlans) Endpoints(path string, params map[string]string) (all access.Endpoints, err error) {
-	connectors := pp.connectors()
-	p, err := planOfPack(connectors, path, params)
+func (pp packPlans) Endpoints(path string, params map[string]string) (access.Endpoints, error) {
+	p, err := planOfPack(pp.connectors(), path, params)
 	if p == nil {
-		return all, err
+		return access.Endpoints{}, err
 	}
+	return EndpointsOf(pp.connectors(), p)
+}
+
+// EndpointsOf returns what the plan of a flow or an SQL job reads, writes and executes.
+func EndpointsOf(connectors *spec.Registry, p *plan.Plan) (all access.Endpoints, err error) {
 	ends, err := exec.EndpointsOf(p, connectors)
 	if err != nil {
 		return all, err

@@ -50,10 +50,10 @@ func TestRightsOfJobs(t *testing.T) {
 		kind       dataflow.OpKind
 		path, want string
 	}{
-		{dataflow.KindSink, "silver/orders", `operator "orders" writes silver.orders: anna has no right to modify in database silver: bob or an admin can say GRANT MODIFY ON DATABASE silver TO anna`},
-		{dataflow.KindSink, "silver.orders", "GRANT MODIFY ON DATABASE silver"},
-		{dataflow.KindSink, lake + "/silver/orders", "GRANT MODIFY ON DATABASE silver"},
-		{dataflow.KindSink, "file://" + lake + "/gold/../silver/orders", "GRANT MODIFY ON DATABASE silver"},
+		{dataflow.KindSink, "silver/orders", `operator "orders" writes silver.orders: anna has no right to modify in database silver: bob or an admin can say GRANT MODIFY ON TABLE silver.orders TO anna`},
+		{dataflow.KindSink, "silver.orders", "GRANT MODIFY ON TABLE silver.orders"},
+		{dataflow.KindSink, lake + "/silver/orders", "GRANT MODIFY ON TABLE silver.orders"},
+		{dataflow.KindSink, "file://" + lake + "/gold/../silver/orders", "GRANT MODIFY ON TABLE silver.orders"},
 		{dataflow.KindSink, "silver/{table}", "GRANT MODIFY ON DATABASE silver"},
 		{dataflow.KindSink, "{table}", ""},
 		{dataflow.KindSink, "{table}.new", "say which one it is"},
@@ -62,7 +62,7 @@ func TestRightsOfJobs(t *testing.T) {
 		{dataflow.KindSink, "gold/orders", "GRANT CREATE ON DATABASE gold"}, // there is no such table
 		{dataflow.KindSink, "bronze/orders", ""},
 		{dataflow.KindSink, "orders", ""},
-		{dataflow.KindSink, "/elsewhere/silver/orders", ""},
+		{dataflow.KindSink, "/elsewhere/silver/orders", "files.allow"},
 	} {
 		g := graph(tt.kind, tt.path)
 		if strings.Contains(tt.path, "{") {
@@ -71,8 +71,9 @@ func TestRightsOfJobs(t *testing.T) {
 		if err := guard.MayTouch(anna, g); tt.want == "" && err != nil || tt.want != "" && (err == nil || !strings.Contains(err.Error(), tt.want)) {
 			t.Errorf("%s %s: %v, want %s", tt.kind, tt.path, err, tt.want)
 		}
+		ownerMayNot := tt.path == "{table}.new" || tt.want == "files.allow" || strings.Contains(tt.path, "..")
 		for _, who := range []token.Caller{{Name: "bob", Role: token.Submitter}, {Name: "anyone", Role: token.Admin}} {
-			if err := guard.MayTouch(token.WithCaller(t.Context(), who), g); err != nil && (who.Role == token.Admin || tt.path != "{table}.new") {
+			if err := guard.MayTouch(token.WithCaller(t.Context(), who), g); err != nil && (who.Role == token.Admin || !ownerMayNot) {
 				t.Errorf("%s: %v", who.Name, err)
 			}
 		}

@@ -157,9 +157,16 @@ func (c *Cluster) buildOperations(down control.Link) {
 	if opts.TaskManagers != "" {
 		name, members = "jobmanager/"+c.raft.Self().Node, c.memberList
 	}
+	checkpoints, _ := opts.Secrets.Reveal(opts.Checkpoints) // that succeeded when the store was opened
+	c.Access = access.NewGuard(access.Options{
+		Lake: opts.Lake, Files: access.NewFileRules(opts.Settings, opts.Dir, opts.Secrets.Dir(), checkpoints),
+		Settings: opts.Settings, Connectors: opts.connectors, Secrets: opts.Secrets, Log: opts.Log,
+		Jobs: c.Jobs, Plans: packPlans{c.packs, opts.connectors}, DAGs: c.book, Submitter: c.submitterOf,
+	})
 	c.monitor = monitor.New(monitor.Options{
 		Jobs: c.Jobs, Book: c.book, Settings: c.settings, Store: c.store,
 		Lake: opts.Lake, Connectors: opts.connectors(), Leads: c.raft.Verify, Log: opts.Log,
+		PublicReason: jobAccess{c}.publicReason,
 		Audits: func(ctx context.Context, p *api.Project) map[api.Dataset]*api.ViewAudit {
 			return c.audits.Audits(ctx, p)
 		},
@@ -173,12 +180,6 @@ func (c *Cluster) buildOperations(down control.Link) {
 		Lake: opts.Settings["lake.root"], Secrets: opts.Secrets, Log: opts.Log,
 	}
 	c.stopRecording = c.Diagnostics.Record()
-	checkpoints, _ := opts.Secrets.Reveal(opts.Checkpoints) // that succeeded when the store was opened
-	c.Access = access.NewGuard(access.Options{
-		Lake: opts.Lake, Files: access.NewFileRules(opts.Settings, opts.Dir, opts.Secrets.Dir(), checkpoints),
-		Settings: opts.Settings, Connectors: opts.connectors, Secrets: opts.Secrets, Log: opts.Log,
-		Jobs: c.Jobs, Plans: packPlans{c.packs, opts.connectors}, DAGs: c.book, Submitter: c.submitterOf,
-	})
 	c.Scheduler = &Scheduler{
 		opts: opts, book: c.book, store: c.store, packs: c.packs, settings: c.settings, versions: c.versions,
 		access: c.Access, jobs: c.Jobs, members: members, down: down,
@@ -286,7 +287,7 @@ func (c *Cluster) startScheduling() {
 		// The task manager inside an earlier leader has stopped with that leader's term.
 		Dead: func(node string) bool { return strings.HasPrefix(node, localNodePrefix) },
 		Tell: c.monitor.AlertOfDAG, May: submitterCheck(users), Pass: taskTokenIssuer(users),
-		Signers: c.opts.dagSigners(), Lease: c.opts.Lease, Log: c.opts.Log,
+		Signers: c.opts.Signers, Lease: c.opts.Lease, Log: c.opts.Log,
 		Archive: c.history,
 		Append: func(entry []byte) (any, error) {
 			if err := c.backups.Open(); err != nil {
@@ -298,6 +299,7 @@ func (c *Cluster) startScheduling() {
 	})
 	c.Scheduler.runner.Store(r)
 	c.erasures.Start()
+	c.stopBeforeJobs = append(c.stopBeforeJobs, jobAccess{c}.watch())
 	c.audits.Start()
 }
 

@@ -24,10 +24,12 @@ func (c *Cluster) firstSubmission(ctx context.Context, r RunRequest) (jobmanager
 		return plain, plainErr
 	}
 	with := func(kept map[string]string) (jobmanager.Submission, error) {
-		r := r
-		r.Params = maps.Clone(kept)
-		maps.Copy(r.Params, plain.Params)
-		return c.buildSubmission(ctx, r, nil)
+		full := r
+		full.Params = maps.Clone(kept)
+		maps.Copy(full.Params, plain.Params)
+		s, err := c.buildSubmission(ctx, full, nil)
+		s.Access = jobAccess{c}.of(ctx, &s, r)
+		return s, err
 	}
 	s, err := with(kept)
 	if err == nil || plainErr != nil {

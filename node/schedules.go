@@ -125,7 +125,7 @@ func (l taskLink) Forget(node string, p runner.Process) {
 
 // SubmitDAG adds a DAG, or replaces the one with its name. by is the user whose rights its tasks get.
 func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) error {
-	if err := verifyDAG(&d, s.opts.dagSigners()); err != nil {
+	if err := verifyDAG(&d, s.opts.Signers); err != nil {
 		return err
 	}
 	if err := d.Check(); err != nil {

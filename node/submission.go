@@ -217,16 +217,17 @@ func (c *Cluster) buildSubmission(
 	}
 	s.Consumes = c.datasets.Consumes
 	// Inherit merges the old job's values in, so the request's own are saved first.
-	given, settings := r.Params, r.Settings
+	given := r
 	if old != nil {
 		if err := queries.Inherit(&s, old); err != nil {
 			return s, err
 		}
 		r = RunRequest(s.Request)
 	}
-	if err := c.ProjectService.SettleConnections(ctx, &s, settings); err != nil {
+	if err := c.ProjectService.SettleConnections(ctx, &s, given.Settings); err != nil {
 		return s, err
 	}
+	s.Access = jobAccess{c}.of(ctx, &s, given)
 	s.Options.Checkpoint.Interval = cmp.Or(s.Options.Checkpoint.Interval, c.opts.CheckpointInterval)
 	if (kind == pack.KindFlow || kind == pack.KindSQL) && s.Options.Checkpoint.CommitTimeout == 0 {
 		// Flows and SQL jobs run unattended, so they wait for an unavailable sink without a limit.
@@ -247,7 +248,7 @@ func (c *Cluster) buildSubmission(
 		}
 	}
 	if err := c.packs.Describe(ctx, &s); err != nil {
-		return s, explainInheritedParameter(err, old, given)
+		return s, explainInheritedParameter(err, old, given.Params)
 	}
 	every := cmp.Or(r.Options.Checkpoint.Interval, checkpoint.DefaultInterval)
 	if err := c.checkConnectors(&s, every, r.Bounded); err != nil {

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/book"
@@ -72,12 +73,8 @@ func TestTasksAskAsTheirSubmitter(t *testing.T) {
 			if _, warning, err := c.Access.CreateToken(t.Context(), users, "ben", token.Admin, 0); err != nil || warning != "" {
 				t.Fatal(warning, err)
 			}
-			_, warning, err := c.Access.CreateToken(t.Context(), users, "anna", token.Admin, 0)
-			if err != nil || !strings.Contains(warning, "weir token rotate anna") {
-				t.Fatal(warning, err)
-			}
-			if got := run("3"); !strings.HasPrefix(got, "success") {
-				t.Errorf("with a new token of her name: %s", got)
+			if _, _, err := c.Access.CreateToken(t.Context(), users, "anna", token.Admin, 0); !errors.Is(err, api.Conflict) {
+				t.Errorf("a new token of her name would run her DAG: %v", err)
 			}
 		})
 	}

@@ -25,7 +25,7 @@ func (p *planner) warnOfPasswords() {
 		return
 	}
 	if places := p.project.plainCredentials(); places != nil {
-		p.warn("the apply stores credentials in plain text, which any submitter can read: write ${secret:NAME} or "+
+		p.warn("the apply stores credentials in plain text, which you and the admins can read back: write ${secret:NAME} or "+
 			"${env:NAME} instead, and change those that were applied: %s", strings.Join(places, ", "))
 	}
 }

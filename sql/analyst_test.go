@@ -64,13 +64,14 @@ func TestAnalyst(t *testing.T) {
 			t.Fatal(err)
 		}
 		ask(t, s, `select * from granted.t; (select 1) union (select 2); with a as (select 1) select * from a;
-			explain select * from open.t; show tables; describe open.t; describe history open.t; show statements; use open`)
+			explain select * from hers.t; show tables; describe hers.t; describe history hers.t; show statements; use hers`)
+		refuse(s, "select * from open.t", "describe history open.t") // it has no grants, so it is open to other roles
 		refuse(s, writes...)
 		refuse(s, "create temporary view v as select 1", "grant select on database hers to otto", "create database d")
 	}
-	ask(t, s, "set timezone = 'Asia/Tokyo'; from open.t; summarize open.t; explain analyze select 1")
+	ask(t, s, "set timezone = 'Asia/Tokyo'; from hers.t; summarize granted.t; explain analyze select 1")
 	refuse(s, "create temp table mine as select 1", "pragma enable_profiling", "call checkpoint()",
-		"create macro m() as 1", fmt.Sprintf("copy open.t to '%s'", target), fmt.Sprintf("export database '%s'", target),
+		"create macro m() as 1", fmt.Sprintf("copy hers.t to '%s'", target), fmt.Sprintf("export database '%s'", target),
 		fmt.Sprintf("explain analyze copy (select 1) to '%s'", target),
 		"explain analyze with a as (select 1) insert into hers.t from a",
 		"create table k (a int) with ('connector' = 'kafka', 'topic' = 'orders')")

@@ -26,9 +26,7 @@ type fileGrants struct {
 }
 
 // restricts reports whether any file may be closed to the user.
-func (g *fileGrants) restricts(ctx context.Context) bool {
-	return g.lake.MayUseFiles(ctx, g.lake.Root, catalog.Select) != nil
-}
+func (g *fileGrants) restricts(ctx context.Context) bool { return g.lake.RestrictsFiles(ctx) }
 
 // permitted returns those of some paths that DuckDB may open. It gets the other files of tables through links.
 func (g *fileGrants) permitted(ctx context.Context, paths []string) []string {

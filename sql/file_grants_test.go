@@ -47,8 +47,12 @@ func TestGrantsOnFiles(t *testing.T) {
 		})
 		return all
 	}
+	chosen := "" // by the task, in place of the cluster's lake
 	run := func(name, dialect, text string) (string, error) {
 		o := Options{Lake: lake, Person: person(name), GrantsOnFiles: true, Dialect: dialect, Threads: 1}
+		if chosen != "" {
+			o.Lake, o.Person, o.Home, o.HomePerson = places.Replace(chosen), person("root"), lake, person(name)
+		}
 		o.External.Connectors = spec.NewRegistry(files.Spec(stores.Openers()))
 		s, r := begin(t, o), &record{}
 		text = places.Replace(text)
@@ -115,6 +119,27 @@ func TestGrantsOnFiles(t *testing.T) {
 	} {
 		if got, err := run(tt.who, dialectOf(tt.text), tt.text); err != nil || !strings.HasSuffix(got, tt.want) {
 			t.Errorf("%s, %s: got %s, %v, want %s", tt.who, tt.text, got, err, tt.want)
+		}
+	}
+
+	if err := os.Symlink(lake+"/hr", outside+"/link"); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range []struct{ who, lake, text, want string }{
+		{"anna", "LAKE/hr", "from pay", ""},
+		{"anna", "LAKE/hr", "create table mine as select 1 as n", ""},
+		{"anna", "TOP", "from lake.hr.pay", ""},
+		{"anna", "OUTSIDE", "from far", ""},
+		{"anna", "OUTSIDE", "from link.pay", ""},
+		{"anna", "OUTSIDE/own", "from 'LAKE/hr/cards/*.parquet'", ""},
+		{"anna", "OUTSIDE/own", "select * from delta.`LAKE/hr/pay`", ""},
+		{"anna", "OUTSIDE/own", "create table mine as from 'LAKE/hr/rooms/*.parquet'; from mine", "room"},
+		{"root", "LAKE/hr", "select s from cards", "CANARY"},
+	} {
+		chosen = tt.lake
+		got, err := run(tt.who, dialectOf(tt.text), tt.text)
+		if tt.want == "" && !refusal.MatchString(fmt.Sprint(err)) || !strings.HasSuffix(got, tt.want) {
+			t.Errorf("%s in the lake %s, %s: got %s, %v, want %q", tt.who, tt.lake, tt.text, got, err, tt.want)
 		}
 	}
 }

@@ -69,7 +69,7 @@ func TestRights(t *testing.T) {
 		t.Errorf("bob reads %s", got)
 	}
 	err := bob.Run(t.Context(), "insert into silver.orders values (2, 'y')", &record{})
-	if !errors.As(err, new(*catalog.DeniedError)) || !strings.Contains(err.Error(), "bob has no right to modify in database silver: an admin can say GRANT MODIFY ON DATABASE silver TO bob") {
+	if !errors.As(err, new(*catalog.DeniedError)) || !strings.Contains(err.Error(), "bob has no right to modify in database silver: an admin can say GRANT MODIFY ON TABLE silver.orders TO bob") {
 		t.Errorf("bob writes: %v", err)
 	}
 	ask(t, root, "grant modify on schema silver to bob, anna")

@@ -61,6 +61,10 @@ type Options struct {
 	// GrantsOnFiles applies grants to the files of the lake that statements name by their paths. It is for a process
 	// that has more access than its user, as a task of a DAG has, and needs Session.Limit.
 	GrantsOnFiles bool
+	// Home is the lake of the cluster that runs such a task, if the task has chosen another lake or another cluster.
+	// Its grants still apply to its files, for the user whom HomePerson returns.
+	Home       string
+	HomePerson func(context.Context) (catalog.Person, error)
 	// TrustFunctions lets a Confined session call the Python functions of Functions. It can still declare none.
 	TrustFunctions bool
 	// Once is an idempotency key: a statement that has taken effect under it does not run again.
@@ -206,6 +210,11 @@ func (s *Session) initialize() (err error) {
 	}
 	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
 	s.lake.GuardsFiles = o.GrantsOnFiles
+	if o.Home != "" {
+		if err := s.lake.GuardHome(o.Home, o.HomePerson); err != nil {
+			return err
+		}
+	}
 	s.files = &fileGrants{lake: s.lake, denied: map[string]error{}}
 	s.assemble()
 	return nil
@@ -225,9 +234,7 @@ func (s *Session) connect(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if r := s.lake.Rights(); r != nil && r.Version() > 0 {
-		s.user = s.barrier.user(ctx)
-	}
+	s.user = s.barrier.user(ctx)
 	return s.db.Confine(ctx, folders, paths)
 }
 
@@ -430,9 +437,10 @@ func (s *Session) renewed(ctx context.Context) error {
 		return err
 	}
 	s.outdated = s.outdated || s.lake.Rights().Version() != before.Version()
-	if s.opts.Confined && s.lake.Rights().Version() > 0 {
+	if s.opts.Confined {
 		user := s.barrier.user(ctx)
-		s.outdated = s.outdated || user.Admin != s.user.Admin || !slices.Equal(user.Groups, s.user.Groups)
+		s.outdated = s.outdated || user.Admin != s.user.Admin || user.Viewer != s.user.Viewer ||
+			!slices.Equal(user.Groups, s.user.Groups)
 		s.user = user
 	}
 	if !s.outdated {

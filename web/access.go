@@ -41,10 +41,6 @@ func (s *server) showsRows(h handler) handler {
 
 func (s *server) me(r *http.Request, p api.MeParams) (api.Me, error) {
 	me := api.Me{Role: api.Role(caller(r).Role), SignedPacks: s.cluster.RequiresSignatures()}
-	// The SQL server of a released version lets every role but viewer write, and no protocol version keeps it away.
-	if caller(r).Role == token.Analyst && isOlderClient(r) {
-		me.Role = api.Role(token.Viewer)
-	}
 	if s.tokens.Secret != "" {
 		who := caller(r)
 		me.Name, me.ID, me.Groups = who.Name, who.ID, who.Groups

@@ -73,6 +73,13 @@ func checkSource(r *http.Request, source api.JobSource) error {
 
 // provide calls Options.Provide for a request that submits or upgrades a job.
 func (s *server) provide(r *http.Request, req *api.JobRequest) error {
+	for _, values := range []map[string]string{req.Params, req.Settings} {
+		for name, value := range values {
+			if strings.Contains(value, secret.Redacted) { // the caller has read them from another user's job
+				return errMasked("%s", name)
+			}
+		}
+	}
 	if s.Provide == nil {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"net/http"
@@ -10,11 +11,13 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/charset"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
+	"github.com/weirstream/weir/schedule/book"
 )
 
 // maskCredentials hides the credentials that files have as plain text in the responses of all operations, so that a
@@ -25,7 +28,7 @@ func (s *server) maskCredentials(all []operation) []operation {
 			continue
 		}
 		all[i].serve = func(w http.ResponseWriter, r *http.Request, show view) error {
-			if getsCredentials(r) {
+			if s.getsCredentials(r) || asksForCredentials(r) && slices.Contains(listsOfOwners, op.name) {
 				return op.serve(w, r, show)
 			}
 			return op.serve(w, r, func(body []byte) ([]byte, error) {
@@ -37,17 +40,113 @@ func (s *server) maskCredentials(all []operation) []operation {
 	return all
 }
 
-// getsCredentials reports whether a request comes from a program that submits again what it reads. That needs the role
-// submitter, whose jobs can read all that the cluster stores anyway.
-func getsCredentials(r *http.Request) bool {
-	said := r.Header.Get(api.CredentialsHeader)
-	// The api.Client of a released version cannot ask, and its weir apply must keep working.
-	asks := said == api.IncludeCredentials || said == "" && isOlderClient(r) || token.IsPass(tokenOf(r))
+// listsOfOwners are the operations whose items have different submitters. They call maskOthers.
+var listsOfOwners = []string{"Jobs", "JobsOverview", "Projects", "PutProject"}
+
+// asksForCredentials reports whether a request comes from a program that submits again what it reads.
+func asksForCredentials(r *http.Request) bool {
+	asks := r.Header.Get(api.CredentialsHeader) == api.IncludeCredentials || token.IsPass(tokenOf(r))
 	return asks && caller(r).Role.Allows(token.Submitter)
 }
 
-// isOlderClient reports whether a request may come from the api.Client of a released version.
-func isOlderClient(r *http.Request) bool { return strings.HasPrefix(r.UserAgent(), "Go-http-client/") }
+// getsCredentials reports whether the response keeps its plain-text credentials. The caller must ask for them, and be an
+// admin or the one who submitted the job, the DAG or the project in the request's path.
+func (s *server) getsCredentials(r *http.Request) bool {
+	_, byLeader := actorOf(r) // the response stays in this process
+	switch who := caller(r); {
+	case !asksForCredentials(r):
+		return false
+	case who.Role.Allows(token.Admin) || byLeader:
+		return true
+	case strings.Contains(r.Pattern, " /jobs/{id}"):
+		job, err := s.jobs.Job(r.PathValue("id"))
+		return err == nil && s.ownsJob(r, job.ID)
+	case r.PathValue("dag") != "":
+		owns := false
+		s.cluster.Book().Look(func(state *book.State) {
+			d := state.DAGs[r.PathValue("dag")]
+			owns = d != nil && (&token.Token{Name: who.Name, ID: who.ID}).Holds(d.By)
+		})
+		return owns
+	case r.PathValue("project") != "" && r.PathValue("hash") != "":
+		return s.firstApplier(r, r.PathValue("project"), r.PathValue("hash")) == who.Name
+	case r.PathValue("project") != "":
+		p, err := s.cluster.Projects().Get(r.Context(), r.PathValue("project"))
+		return err == nil && p.SettingsOwner() == who.Name
+	}
+	return false
+}
+
+// ownsJob reports whether everything in a job is what the caller has submitted.
+func (s *server) ownsJob(r *http.Request, id dataflow.JobID) bool {
+	return s.jobs.AccessOf(id).IsOwnedBy(caller(r).Reference())
+}
+
+// firstApplier returns who first applied some stored files. Later revisions, as of a rebuild, only name them again.
+func (s *server) firstApplier(r *http.Request, project, hash string) string {
+	all, _ := s.cluster.Projects().History(r.Context(), project) // after an error, it is nobody
+	all = slices.DeleteFunc(slices.Clone(all), func(v api.ProjectRevision) bool { return v.Files != hash })
+	if len(all) == 0 {
+		return ""
+	}
+	return slices.MinFunc(all, func(a, b api.ProjectRevision) int { return cmp.Compare(a.Revision, b.Revision) }).By
+}
+
+// maskOthers masks the items that the caller does not own, in the response of one of listsOfOwners.
+func maskOthers[T any](s *server, r *http.Request, list []T, owns func(*T) bool) error {
+	if !asksForCredentials(r) || s.getsCredentials(r) {
+		return nil
+	}
+	parameters := sync.OnceValue(s.credentialParameters)
+	for i := range list {
+		if owns(&list[i]) {
+			continue
+		}
+		var shown T
+		body, err := json.Marshal(list[i])
+		if err == nil {
+			body = secret.MaskJSON(body, func(value string) bool { return slices.Contains(parameters(), value) })
+			err = json.Unmarshal(body, &shown)
+		}
+		if err != nil {
+			return api.Wrap(api.Internal, err)
+		}
+		list[i] = shown
+	}
+	return nil
+}
+
+// maskOthersProjects is maskOthers for the records of projects.
+func (s *server) maskOthersProjects(r *http.Request, list []api.Project) error {
+	return maskOthers(s, r, list, func(p *api.Project) bool { return p.SettingsOwner() == caller(r).Name })
+}
+
+// restoreSettings puts the stored credentials back into a record that its sender has read masked, as the rebuild of
+// another user's project does. They stay that user's.
+func (s *server) restoreSettings(r *http.Request, p *api.Project) error {
+	stored, err := s.cluster.Projects().Get(r.Context(), p.Name)
+	if err != nil { // a new project has nothing to put back
+		stored = &api.Project{}
+	}
+	p.SettingsBy = ""
+	restore := func(place, key, value, original string) (string, error) {
+		if !strings.Contains(value, secret.Redacted) {
+			return value, nil
+		}
+		if value != secret.MaskOption(key, original) {
+			return "", errMasked(place+" %s", key)
+		}
+		p.SettingsBy = stored.SettingsOwner()
+		return original, nil
+	}
+	for key, value := range p.Settings {
+		if p.Settings[key], err = restore("the setting", key, value, stored.Settings[key]); err != nil {
+			return err
+		}
+	}
+	p.OpenLineage, err = restore("the URL of", "openlineage", p.OpenLineage, stored.OpenLineage)
+	return err
+}
 
 // masked returns a response in JSON, or the text of a log, without credentials.
 func (s *server) masked(body []byte) []byte {

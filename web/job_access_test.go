@@ -63,7 +63,7 @@ func TestJobDataNeedsGrantsOfInputs(t *testing.T) {
 					if denied {
 						wantCode(t, what, err, api.Forbidden)
 					}
-					if denied != strings.Contains(fmt.Sprint(err), "GRANT SELECT ON DATABASE clinic") {
+					if denied != strings.Contains(fmt.Sprint(err), "GRANT SELECT ON TABLE clinic.patients") {
 						t.Errorf("%s: %v, want denied = %v", what, err, denied)
 					}
 				}

@@ -3,6 +3,7 @@ package web
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http/httptest"
@@ -17,6 +18,8 @@ import (
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/testenv"
+	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/schedule"
 )
@@ -160,12 +163,10 @@ func TestJobsCannotReadTheFilesOfANode(t *testing.T) {
 	}
 	maps.Copy(all, reads)
 
-	writeTable(t, c.lake+"/unrelated/t")
-	c.grant("unrelated", "operator", catalog.Select) // all that released versions had
 	for text := range all {
 		noError(t, errorOf(c.submitter.CheckSystems(t.Context(), packJob(t, text))))
 	}
-	c.change(catalog.OnTable("hr", "other"), false, catalog.Select)
+	c.grant("hr", "operator", catalog.Select) // the only grant
 	for text, want := range all {
 		e := wantCode(t, text, errorOf(c.submitter.RunJob(t.Context(), packJob(t, text))), api.Forbidden)
 		if !strings.Contains(e.Message, want) {
@@ -246,4 +247,53 @@ func TestRevokeEndsAFollowedQuery(t *testing.T) {
 	if stored := c.storedAudit(); !strings.Contains(stored, "submitter read TABLE hr.pay") {
 		t.Errorf("the audit log lacks the read:\n%s", stored)
 	}
+}
+
+// A running job is suspended with its state while its submitter lacks a privilege that it needs.
+func TestARevocationSuspendsAJob(t *testing.T) {
+	t.Parallel()
+	c, ctx := newConsole(t, node.Options{Secret: "the secret of this cluster"}), t.Context()
+	pay := catalog.OnTable("hr", "pay")
+	writeTable(t, c.lake+"/hr/pay", "a")
+	c.change(pay, false, catalog.Select)
+	noError(t, errorOf(c.submitter.RunJob(ctx, packJob(t, closedTable+copyText))))
+	await := func(phase fsm.Phase, denied string) (j api.Job) {
+		t.Helper()
+		testenv.Within(t, testenv.Patience, "the job is "+string(phase), func() (err error) {
+			j, err = c.operator.Job(ctx, "f")
+			if err == nil && (j.Phase != phase || !strings.Contains(j.Denied, denied) || denied == "" && j.Denied != "") {
+				err = fmt.Errorf("it is %s: %s", j.Phase, j.Denied)
+			}
+			return err
+		})
+		return j
+	}
+	await(fsm.Running, "")
+
+	c.change(pay, true, catalog.Select)
+	j := await(fsm.Suspended, "GRANT SELECT ON TABLE hr.pay TO submitter")
+	if len(j.Epochs) == 0 || j.Submitter != "submitter" {
+		t.Errorf("the job of %q is suspended with the checkpoints %v", j.Submitter, j.Epochs)
+	}
+	c.Jobs.Continue(j.ID) // as the end of an apply or an erasure does
+	if _, err := c.Jobs.Checkpoint(ctx, j.ID, true); !errors.Is(err, jobmanager.ErrNoJob) {
+		t.Errorf("the suspended job is asked for a savepoint: %v", err)
+	}
+	c.change(pay, false, catalog.Select)
+	if resumed := await(fsm.Running, ""); resumed.ID != j.ID || resumed.Restarts != 0 {
+		t.Errorf("the job goes on as %s, with %d restarts", resumed.ID, resumed.Restarts)
+	}
+
+	noError(t, c.keeper.Revoke("submitter"))
+	await(fsm.Suspended, "that token was revoked")
+	noError(t, errorOf(c.admin.UpgradeJob(ctx, "f", packJob(t, closedTable+copyText))))
+	await(fsm.Running, "")
+
+	anna := c.token("anna", token.Submitter)
+	c.grant("hr", "anna", catalog.Select)
+	noError(t, errorOf(c.admin.WithToken(anna).UpgradeJob(ctx, "f", packJob(t, closedTable+copyText))))
+	noError(t, c.keeper.Revoke("anna"))
+	await(fsm.Suspended, "anna submitted it")
+	noError(t, errorOf(c.operator.CancelJob(ctx, "f")))
+	await(fsm.Canceled, "")
 }

@@ -82,6 +82,9 @@ func (s *server) listJobs(r *http.Request) (api.Jobs, error) {
 		}
 		all.Jobs = append(all.Jobs, jobOf(i))
 	}
+	if err := maskOthers(s, r, all.Jobs, func(j *api.Job) bool { return s.ownsJob(r, j.ID) }); err != nil {
+		return all, err
+	}
 	may := quotesFor(s.cluster, r)
 	return all, hideUngranted(all.Jobs, jobFields, func(j *api.Job) error { return may(api.JobResource, string(j.ID)) })
 }
@@ -187,7 +190,7 @@ func (s *server) flowText(r *http.Request) (api.FlowText, error) {
 		return api.FlowText{}, api.Errorf(api.Forbidden, "the plan of the PySpark stream %s has credentials as plain text, "+
 			"so the cluster does not return it: refer to a secret in the stream's options", job.Pipeline)
 	}
-	if !getsCredentials(r) {
+	if !s.getsCredentials(r) {
 		file = s.maskedFile(file)
 	}
 	return api.FlowText{Text: file}, nil

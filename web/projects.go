@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -14,7 +15,6 @@ import (
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/control"
-	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/node"
 	"github.com/weirstream/weir/project/lineage"
 	"github.com/weirstream/weir/project/observed"
@@ -117,7 +117,7 @@ func (s *server) listProjects(r *http.Request) (api.Projects, error) {
 	}
 	slices.Sort(all.Channels)
 	all.Channels = slices.Compact(all.Channels)
-	return all, err
+	return all, cmp.Or(err, s.maskOthersProjects(r, all.Projects))
 }
 
 func (s *server) listScripts(r *http.Request) (api.Scripts, error) {
@@ -151,7 +151,7 @@ func (s *server) putProjectFiles(r *http.Request, files api.ProjectFiles) (api.P
 
 func (s *server) projectFiles(r *http.Request, p api.ProjectFilesParams) (api.ProjectFiles, error) {
 	files, err := s.cluster.ProjectService.ProjectFiles(r.Context(), r.PathValue("project"), r.PathValue("hash"), p.Signed)
-	if err == nil && !getsCredentials(r) {
+	if err == nil && !s.getsCredentials(r) {
 		files = maskedFiles(files)
 	}
 	return files, err
@@ -166,10 +166,8 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	if p.Environment == api.DevEnvironment && !s.Development {
 		return nil, api.Errorf(api.Refused, "the environment dev runs only on the cluster of weir dev, and this is another one: add an environment for it to weir.yaml, and name that with --env")
 	}
-	for key, value := range p.Settings {
-		if strings.Contains(value, secret.Redacted) { // the caller has read the record without api.WithCredentials
-			return nil, errMasked("the setting %s", key)
-		}
+	if err := s.restoreSettings(r, &p); err != nil {
+		return nil, err
 	}
 	if err := lineage.CheckAlertRules(&p); err != nil {
 		return nil, err
@@ -186,7 +184,11 @@ func (s *server) putProject(r *http.Request, p api.Project) (stored *api.Project
 	if err == nil && !byLeader {
 		err = s.cluster.Applies.Supersede(r.Context(), stored)
 	}
-	return stored, err
+	if err != nil {
+		return nil, err
+	}
+	shown := []api.Project{*stored}
+	return &shown[0], s.maskOthersProjects(r, shown)
 }
 
 func (s *server) checkSystems(r *http.Request, req api.JobRequest) (api.Systems, error) {

@@ -10,8 +10,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster"
 	"github.com/weirstream/weir/cluster/token"
+	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/node"
 	testcluster "github.com/weirstream/weir/test/rig/cluster"
@@ -51,7 +53,7 @@ func ask(h http.Handler, method, path, token string) *httptest.ResponseRecorder 
 // Each operation serves the roles that it declares, and nobody without a valid token.
 func TestRoles(t *testing.T) {
 	t.Parallel()
-	_, keeper, h := guarded(t, node.Options{})
+	c, keeper, h := guarded(t, node.Options{})
 	said := map[string]string{"no token": "", "the cluster's secret": keeper.Secret}
 	has := map[string]token.Role{"no token": token.Anyone, "the cluster's secret": token.Admin}
 	give := func(name string, role token.Role, last time.Duration) {
@@ -65,6 +67,14 @@ func TestRoles(t *testing.T) {
 	give("revoked", token.Admin, 0)
 	give("expired", token.Admin, 1)
 	noError(t, keeper.Revoke("revoked"))
+
+	// The paths below name the database 7, which an analyst may see only with a grant.
+	lake, err := c.Lake()
+	noError(t, err)
+	names, err := catalog.Open(t.Context(), lake, clock.Wall())
+	noError(t, err)
+	public := catalog.Change{On: catalog.OnDatabase("7"), Rights: []catalog.Right{catalog.Select}, Grantees: []string{catalog.Public}}
+	noError(t, names.Grant(t.Context(), catalog.Person{Admin: true}, public))
 
 	open := map[string]bool{"/{$}": true, "/assets/{file}": true, "/openapi.json": true, "/healthz": true, "/readyz": true,
 		"/sign-on": true, "/sign-on/finish": true}

@@ -35,7 +35,7 @@ var (
 		}.showing("chains", "edges").filter,
 	}.showing("id", "jid", "pipeline", "name", "phase", "status", "state", "progress", "submitted", "changed", "pack",
 		"options", "resumed", "epochs", "held", "task_managers", "slowest", "vertices",
-		"idle_as_of", "pending_since", "store_requests")
+		"idle_as_of", "pending_since", "store_requests", "submitted_by", "access_denied")
 
 	operatorFields = fields{"description": masked, "connector": connector}.
 			showing("name", "kind", "type", "slot_group", "outputs", "states", "elem", "schema", "key", "window", "bounds", "layout")

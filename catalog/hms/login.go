@@ -138,7 +138,7 @@ func (r *request) may(database string, need catalog.Right) error {
 
 func (r *request) mayUse(on catalog.Object, need catalog.Right) error {
 	rights, err := r.Rights(r)
-	if err != nil || !rights.Closed(on) && !catalog.Writes(need) {
+	if err != nil {
 		return err
 	}
 	who, err := r.caller.person(r)

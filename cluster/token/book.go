@@ -39,6 +39,8 @@ type Token struct {
 	Groups []string `json:"groups,omitempty"`
 	// Replaced has the hashes from before rotations, each with the time until which it is valid.
 	Replaced map[string]int64 `json:"replaced,omitempty"`
+	// Expired has the roles of the expired tokens whose name this one has taken, by their IDs. Their jobs go on.
+	Expired map[string]Role `json:"expired,omitempty"`
 }
 
 // hasHash reports whether a hash is the current one of t, or one that a rotation has replaced. It ignores expiry.

@@ -279,3 +279,31 @@ func TestStoredIdentities(t *testing.T) {
 		t.Errorf("the ID that grants store has changed to %s", got)
 	}
 }
+
+// Only a revocation takes a job's owner away, and a later token of the name does not bring them back.
+func TestOwnerOfAJob(t *testing.T) {
+	now := clock.NewFake(time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC))
+	k := &Keeper{Book: new(Book), Secret: "the secret of the cluster", Clock: now}
+	k.Log = newLog(k.Book)
+	create := func(role Role) error { _, err := k.Create("anna", role, time.Hour); return err }
+	if err := create(Submitter); err != nil {
+		t.Fatal(err)
+	}
+	anna := Caller{Name: "anna", ID: k.IDs()["anna"]}
+	for _, tt := range []struct {
+		event string
+		do    func() error
+		want  Role
+	}{
+		{"expiry", func() error { now.Advance(2 * time.Hour); return nil }, Submitter},
+		{"a new token of the name", func() error { return create(Admin) }, Submitter},
+		{"its rotation", func() error { _, err := k.Rotate("anna", "", 0, 0); return err }, Submitter},
+		{"the revocation of the name", func() error { return k.Revoke("anna") }, Anyone},
+		{"one more token of the name", func() error { return create(Admin) }, Anyone},
+	} {
+		err := tt.do()
+		if got := k.Owner(anna.Reference()); err != nil || got.Role != tt.want || got.ID != anna.ID {
+			t.Errorf("after %s: got %+v, %v, want the role %q", tt.event, got, err, tt.want)
+		}
+	}
+}

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -97,6 +98,10 @@ func (k *Keeper) Create(name string, role Role, lifetime time.Duration) (string,
 		return "", err
 	}
 	t.ID = "token:" + rand.Text()
+	if old, err := k.findByName(name); err == nil { // the Book refuses the entry unless that one has expired
+		t.Expired = map[string]Role{old.ID: old.Role}
+		maps.Copy(t.Expired, old.Expired)
+	}
 	return secret, k.append(entry{Issue: &t})
 }
 

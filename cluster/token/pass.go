@@ -113,5 +113,34 @@ func (k *Keeper) Rights(reference string) (Caller, error) {
 	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }
 
+// Owner resolves the Caller.Reference of somebody who has submitted a job. A job needs no login, so unlike Rights it
+// ignores expiry, and a later token of the same name takes nothing over. After a revocation, the role is Anyone.
+func (k *Keeper) Owner(reference string) Caller {
+	name, id, _ := strings.Cut(reference, idSeparator)
+	if k.Secret == "" || WithoutToken(reference).Role == Admin {
+		return Caller{Name: name, Role: Admin}
+	}
+	t, _ := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) })
+	if t.Role != Anyone && t.ID == id {
+		return Caller{Name: t.Name, Role: t.Role, ID: t.ID, Groups: t.Groups}
+	}
+	return Caller{Name: name, Role: t.Expired[id], ID: id}
+}
+
+// WithoutToken returns the caller of a name that no token has. That is an admin for the cluster secret and for the users
+// of a cluster without one, and otherwise somebody who was revoked.
+func WithoutToken(name string) Caller {
+	if name == secretName || name == anonymousName {
+		return Caller{Name: name, Role: Admin}
+	}
+	return Caller{Name: name}
+}
+
+// NameOf returns the name in a Caller.Reference.
+func NameOf(reference string) string {
+	name, _, _ := strings.Cut(reference, idSeparator)
+	return name
+}
+
 // IsPass reports whether a credential has the form of a pass. It does not verify it.
 func IsPass(credential string) bool { return strings.HasPrefix(credential, passPrefix) }

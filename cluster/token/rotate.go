@@ -54,7 +54,7 @@ func (b *Book) applyRotate(r *rotateCommand) any {
 	}
 	old, t := b.tokens[i], r.To
 	limit := min(r.Until, cmp.Or(old.Expires, r.Until)) // an Expires of 0 means never
-	t.ID, t.Replaced = old.ID, map[string]int64{old.Hash: limit}
+	t.ID, t.Expired, t.Replaced = old.ID, old.Expired, map[string]int64{old.Hash: limit}
 	for hash, until := range old.Replaced {
 		if until > t.Created { // hashes whose overlap has ended are dropped
 			t.Replaced[hash] = min(until, limit)

@@ -122,8 +122,7 @@ func TestDAGFolderFromGit(t *testing.T) {
 	key := filepath.Join(t.TempDir(), "key")
 	signer, err := pack.NewKey(key)
 	rig.Check(t, err)
-	strict := map[string]string{"dags.require_signature": "true"}
-	c := startGuarded(t, node.Options{Signers: []string{signer}, Settings: strict}).export()
+	c := startGuarded(t, node.Options{Signers: []string{signer}}).export()
 	sync := "dag sync file://" + dir + " --subfolder dags"
 	expectOutput(t, "!"+sync, "is not signed")
 	sync += " --sign " + key

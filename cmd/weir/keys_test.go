@@ -75,15 +75,12 @@ func TestDevReadsSecretFileVariable(t *testing.T) {
 	expectOutput(t, "!dev --until-done --listen= --kafka 127.0.0.1:0 --dir "+t.TempDir(), "missing-secret")
 }
 
-// A cluster with signers takes an unsigned DAG, with a warning.
-func TestUnsignedDAGWarns(t *testing.T) {
+func TestSignersRefuseAnUnsignedDAG(t *testing.T) {
 	t.Chdir(t.TempDir())
 	signer, _, err := weir(t, "key", "new", "key")
 	rig.Check(t, err)
 	startGuarded(t, node.Options{Signers: []string{strings.TrimSpace(signer)}}).export()
 	rig.WriteFile(t, "d.yaml", yamlDAG("d"))
-	expectOutput(t, "dag submit d.yaml", "warning: DAG d is not signed")
-	if said := expectOutput(t, "dag submit d.yaml --sign key"); strings.Contains(said, "not signed") {
-		t.Error(said)
-	}
+	expectOutput(t, "!dag submit d.yaml", "is not signed")
+	expectOutput(t, "dag submit d.yaml --sign key")
 }

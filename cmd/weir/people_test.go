@@ -68,7 +68,7 @@ func TestWho(t *testing.T) {
 		want  catalog.Person
 		why   string
 	}{
-		{anna, catalog.Person{Name: "anna", Viewer: true}, ""},
+		{anna, catalog.Person{Name: "anna", Viewer: true, NeedsGrant: true}, ""},
 		{k.Secret, catalog.Person{Name: "cluster secret", Admin: true}, ""},
 		{"weir_x", catalog.Person{}, "revoked, or is of another cluster"},
 		{"", catalog.Person{}, "you are not logged in"},

@@ -92,8 +92,6 @@ func TestReferenceConfiguration(t *testing.T) {
 	p.Prose("The alerts of [DAGs](dags.md) go to named channels, and a channel may have several destinations.")
 	listEntries(p, "alerts.<channel>.NAME", alertSettings)
 	p.Item("`alerts.page`: the public URL of the web console, which alerts link to.")
-	p.Prose("With `dags.require_signature=true`, a cluster with `--signers` refuses " +
-		"[unsigned DAGs](security.md#signed-packs).")
 	p.Prose("`files.allow` lists the [folders and URLs](catalog.md#files-outside-the-lake) that the jobs of all users " +
 		"may name, with commas between them.")
 

@@ -40,9 +40,10 @@ var taskEnvironment = []entry{
 	{"WEIR_TOKEN", "if the cluster requires authentication, a token with the rights of the user who submitted the DAG. It is valid while the task runs."},
 }
 
-// internalTaskVariables pass the request of an http task to the process that sends it. Users do not see them.
+// internalTaskVariables are for Weir's own processes in a task. Users do not see them.
 var internalTaskVariables = []string{
 	"WEIR_FUNCTIONS", "WEIR_SQL_FUNCTIONS", "WEIR_PYSPARK", "WEIR_HTTP_URL", "WEIR_HTTP_METHOD", "WEIR_HTTP_BODY",
+	"WEIR_HOME_LAKE", "WEIR_HOME_JOB_MANAGER",
 }
 
 var taskAnswer = []entry{

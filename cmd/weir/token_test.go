@@ -7,8 +7,10 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/catalog"
+	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/node"
+	"github.com/weirstream/weir/schedule"
 )
 
 // A token is made, used and revoked by command. The browser is asked for one where a person
@@ -83,4 +85,11 @@ func TestTokenWithAnOldName(t *testing.T) {
 		!strings.Contains(said, "warning: this token does not inherit the grants of the earlier ci on TABLE s.t") {
 		t.Errorf("an old name has kept its grant, or lost it silently: %s", said)
 	}
+
+	dag := schedule.DAG{Name: "left", Tasks: []schedule.Task{{Name: "t"}}}
+	c.must(c.Scheduler.SubmitDAG(t.Context(), dag, token.Caller{Name: next.Name, ID: next.ID}.Reference()))
+	c.ok("token", "revoke", "ci")
+	c.refuses("has submitted DAGs (left)", create...)
+	c.ok("dag", "remove", "left")
+	c.ok(create...)
 }

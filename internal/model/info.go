@@ -122,6 +122,9 @@ type Info struct {
 	Rebuild   *RebuildProgress `json:"rebuild,omitempty" doc:"It is missing unless the job has staged rows."`
 	Abandoned string           `json:"abandoned,omitempty" doc:"Why the last change of its views was undone."`
 
+	Submitter string `json:"submitted_by,omitempty" doc:"The user with whose privileges the job runs."`
+	Denied    string `json:"access_denied,omitempty" doc:"Which of them the user has lost. The job is then suspended."`
+
 	StoreRequests StoreRequests `json:"store_requests,omitzero"`
 	Scaling       Scaling       `json:"scaling,omitzero"`
 

@@ -104,6 +104,8 @@ func (m *Machine) apply(c Command) Result {
 		return m.setSkip(c.At, c.Skip)
 	case c.Replay != nil:
 		return m.setReplay(c.At, c.Replay)
+	case c.Access != nil:
+		return m.setAccess(c.Access)
 	case c.Drain != nil:
 		return m.drain(c.Drain)
 	case c.Nodes != nil:
@@ -425,7 +427,7 @@ func (m *Machine) replace(at int64, c *Replace) Result {
 	}
 	m.s.Pipelines[j.Pipeline].addHandover(h)
 	j.Pack, j.PackHash, j.Params, j.Graph, j.Plan, j.Options, j.SkipState = n.Pack, n.PackHash, n.Params, n.Graph, n.Plan, n.Options, n.SkipState
-	j.Settings, j.Abandoned, j.MergesSources = n.Settings, n.Abandoned, n.MergesSources
+	j.Settings, j.Abandoned, j.MergesSources, j.Access = n.Settings, n.Abandoned, n.MergesSources, n.Access
 	j.Scaling.Upgraded = j.Scaling.From != 0
 	j.Apart = nil // the nodes to avoid were found with the old code
 	j.Reason, j.Restarts, j.Changed = "", 0, at

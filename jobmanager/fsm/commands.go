@@ -40,6 +40,7 @@ type Command struct {
 	FallBack *FallBack      `json:"fall_back,omitempty"`
 	Skip     *SetSkip       `json:"skip,omitempty"`
 	Replay   *SetReplay     `json:"replay,omitempty"`
+	Access   *SetAccess     `json:"access,omitempty" since:"23"`
 	Drain    *Drain         `json:"drain,omitempty"`
 	Nodes    *DrainNodes    `json:"drain_nodes,omitempty"`
 	Identify *Identify      `json:"identify,omitempty"`

@@ -164,6 +164,8 @@ func (m *Machine) changedPipeline(c Command) dataflow.Pipeline {
 		id = c.Adopt.Job
 	case c.FallBack != nil:
 		id = c.FallBack.Job
+	case c.Access != nil:
+		id = c.Access.Job
 	case c.Drain != nil:
 		id = c.Drain.Job
 	case c.Skip != nil:

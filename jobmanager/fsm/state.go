@@ -91,6 +91,8 @@ type Job struct {
 	Overrides []dataflow.Override `json:"overrides,omitempty"`
 	// Outdated says how the job continues if it has failed because it was recovered from an older copy of the store.
 	Outdated Continuation `json:"outdated,omitempty"`
+	// Access says with whose privileges the job runs.
+	Access Access `json:"access,omitzero" since:"23"`
 }
 
 // A Continuation is the way in which an outdated job continues.

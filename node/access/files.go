@@ -23,8 +23,7 @@ import (
 
 // This file decides which files and URLs the job of a user may name. A job opens files with the credentials of its
 // node, so without these checks it could read a restricted table, a checkpoint or a secret as a plain file. The checks
-// apply only to a strict lake, which has grants on single objects or from projects (catalog.Rights.Strict). They do not
-// cover FTP and SFTP servers.
+// apply as soon as the lake has a grant. They do not cover FTP and SFTP servers.
 //
 // Invariant: access is decided on the canonical path, after symbolic links, URL escapes and wildcards are resolved, and
 // never on the text that the user wrote. A location that cannot be resolved is refused. For a canonical path:
@@ -33,7 +32,7 @@ import (
 //   - A path inside the lake needs the right on its database.
 //   - Any other path must be inside a location that the setting files.allow lists.
 
-// allowedFilesSetting lists the folders and URLs that the jobs of all users may use in a strict lake. It is an
+// allowedFilesSetting lists the folders and URLs that the jobs of all users may use despite grants. It is an
 // allowlist, because a job manager does not know where task managers and brokers keep their data.
 const allowedFilesSetting = "files.allow"
 
@@ -147,7 +146,7 @@ func (p *Permit) checkFiles(pattern string, need catalog.Right) error {
 	scheme, _, _ := strings.Cut(pattern, "://")
 	// A file server has logins of its own, so the grants do not cover it.
 	hasLogin := isURL(pattern) && slices.Contains([]string{"sftp", "ftp", "ftps"}, scheme)
-	if !p.rights.Strict() || hasLogin {
+	if !p.rights.AnyClosed() || hasLogin {
 		return nil
 	}
 	root, err := patternRoot(pattern)
@@ -240,10 +239,10 @@ func (p *Permit) checkTableTarget(ctx context.Context, table string, need catalo
 	return p.checkTable(catalog.Unobserved(ctx), datasets.SplitTable(strings.TrimSuffix(rest, "/")), need)
 }
 
-// checkAnyFileAccess checks a part of a job that can open any file, such as an external program. In a strict lake, that
+// checkAnyFileAccess checks a part of a job that can open any file, such as an external program. With grants, that
 // is allowed only if files.allow contains "/". what describes the part for the error.
 func (p *Permit) checkAnyFileAccess(what string) error {
-	if !p.rights.Strict() || slices.Contains(p.files.Allowed, "/") {
+	if !p.rights.AnyClosed() || slices.Contains(p.files.Allowed, "/") {
 		return nil
 	}
 	return api.Errorf(api.Forbidden, "%s can open any file of a node, and this cluster has grants: "+

@@ -88,9 +88,18 @@ func NewGuard(o Options) *Guard { return &Guard{opts: o, kafkaKinds: kafkaKinds(
 // LakeAccess describes the caller of ctx as a user of the lake. A context without a caller counts as an admin.
 func (g *Guard) LakeAccess(ctx context.Context) LakeAccess {
 	who, known := token.CallerOf(ctx)
-	reader := catalog.Person{Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: !known || who.Role.Allows(token.Admin)}
+	reader := personOf(who)
+	reader.Admin = reader.Admin || !known
 	lake := secret.CurrentLocation(g.opts.Lake)
 	return LakeAccess{Lake: lake, Person: reader, Files: g.opts.Files, KafkaKinds: g.kafkaKinds}
+}
+
+// personOf returns a caller as the grants know them.
+func personOf(who token.Caller) catalog.Person {
+	return catalog.Person{
+		Name: who.Name, ID: who.ID, Groups: who.Groups, Admin: who.Role.Allows(token.Admin),
+		Viewer: !who.Role.Allows(token.Operator), Analyst: who.Role == token.Analyst,
+	}
 }
 
 // A grantCache keeps the catalog open between Permits, because opening it costs several requests. It also keeps the

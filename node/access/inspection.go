@@ -27,9 +27,8 @@ import (
 // is the job that wrote it, and not the pipeline's current job, which may have other inputs. The same check applies to
 // restoring a checkpoint, because the new job could output the state.
 //
-// There are exceptions. Errors are restricted only in a strict lake (catalog.Rights.Strict), because earlier releases
-// showed them without grants, and by the last known grants while the lake is unreachable. A restore whose pack is gone
-// checks only the sources, not the lookup tables.
+// There are exceptions. Errors are restricted by the last known grants while the lake is unreachable. A restore whose
+// pack is gone checks only the sources, not the lookup tables.
 
 // MayInspect returns an error unless the caller of ctx may see the rows and keys inside a job. That needs the select
 // privilege on every table and topic that the job reads. The job is named by its id or its pipeline.
@@ -99,7 +98,7 @@ func (g *Guard) MayQuote(ctx context.Context) func(kind api.ResourceKind, name s
 	return func(kind api.ResourceKind, name string) error {
 		p, err := permit()
 		switch {
-		case err != nil || !p.rights.Strict() || p.mayReadAll():
+		case err != nil || p.mayReadAll():
 			return err
 		case kind == AnyResource:
 			return p.rights.MayReadAllOf(p.who, catalog.Person{Admin: true})

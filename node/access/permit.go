@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/connectors/kafka"
 	"github.com/weirstream/weir/connectors/spec"
@@ -65,7 +66,7 @@ func (p *Permit) May(ctx context.Context, action string, d spec.Dataset, need ca
 			break
 		}
 		name, err = strings.Join(table, "."), p.checkTable(ctx, table, need)
-		if err == nil && p.rights.Strict() {
+		if err == nil && p.rights.AnyClosed() {
 			err = p.checkTableTarget(ctx, d.Name, need)
 		}
 	case spec.Topic:
@@ -100,7 +101,7 @@ func (p *Permit) checkTable(ctx context.Context, table []string, need catalog.Ri
 	}
 	// A template in place of the database could expand to a restricted one.
 	if strings.Contains(catalog.Top(database), "{") && len(p.rights.Databases) > 0 {
-		return errors.New("some databases here are open to some alone, so say which one it is, as in bronze.{table}")
+		return api.Errorf(api.Forbidden, "some databases need a grant, so say which one it is, as in bronze.{table}")
 	}
 	err := p.decide(ctx, catalog.OnTable(database, name), need)
 	if err != nil || need != catalog.Modify || !p.rights.Binds(database) {

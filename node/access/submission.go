@@ -20,7 +20,8 @@ import (
 
 // This file authorizes a job submission. The submitter needs the right to read each input, to write each output, and to
 // use each secret that the job refers to. The job later runs with the credentials of its nodes, so the checks are made
-// here, before it starts. For a flow or an SQL job they include what its graph does not show: lookup tables, wrapped
+// here before it starts, and by the Watcher while it runs. For a flow or an SQL job they
+// include what its graph does not show: lookup tables, wrapped
 // sinks, external programs, and the files that a source moves or deletes. For a Go job only the graph and the secrets
 // that it names are checked, and not what its code opens by itself.
 
@@ -31,13 +32,18 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 	if err != nil || len(p.rights.Databases)+len(p.rights.Objects) == 0 {
 		return err
 	}
-	connectors := g.opts.Connectors()
 	var endpoints Endpoints
 	if s.PackHash != "" { // a job without a pack is linked into this program
 		if endpoints, err = g.opts.Plans.Endpoints(s.Pack, s.Params); err != nil {
 			return err
 		}
 	}
+	return g.checkJob(ctx, p, s, endpoints)
+}
+
+// checkJob returns an error for each privilege that a job needs and the user of a Permit lacks.
+func (g *Guard) checkJob(ctx context.Context, p *Permit, s *jobmanager.Submission, endpoints Endpoints) error {
+	connectors := g.opts.Connectors()
 	// Secrets come first, because the checks below resolve the secrets in the names of datasets.
 	if err := g.checkSecrets(ctx, p, s, endpoints); err != nil {
 		return err
@@ -49,7 +55,7 @@ func (g *Guard) MayTouch(ctx context.Context, s *jobmanager.Submission) error {
 	for _, name := range endpoints.Programs {
 		checks.Add(func() error { return p.checkAnyFileAccess(fmt.Sprintf("the program of %q", name)) })
 	}
-	writes := endpoints.Writes
+	writes := slices.Clone(endpoints.Writes)
 	for _, in := range endpoints.Inputs {
 		if in.Kind == files.Kind {
 			writes = append(writes, modifiedByFileSource(in.Options)...)

@@ -8,26 +8,32 @@ import (
 	"strings"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
 	"github.com/weirstream/weir/schedule/book"
 )
 
-// This file creates an access token, and warns if the token reuses the name of a revoked one. Grants belong to a
-// token's id, so the new token does not inherit them. DAGs belong to the name, so it does take those over. The warning
-// never prevents the creation, even if the lake is unreachable.
+// This file creates an access token whose name an earlier one may have had. Grants belong to a token's id, so the new
+// token does not inherit them, and its creator gets a warning. DAGs belong to the name, so the name of a revoked token
+// is refused while it has any: whoever stole that token may have submitted them.
 
 // grantsTimeout bounds the read of the grants. After it, the token is created with a less specific warning.
 const grantsTimeout = 5 * time.Second
 
-// CreateToken is Keeper.Create with a warning if an earlier holder of the name has left grants or DAGs.
+// CreateToken is Keeper.Create with the checks for a name that was used before.
 func (g *Guard) CreateToken(
 	ctx context.Context, k *token.Keeper, name string, role token.Role, lifetime time.Duration,
 ) (secret, warning string, err error) {
+	dags := g.dagsOf(token.Token{Name: name})
+	if _, exists := k.IDs()[name]; !exists && dags != nil {
+		return "", "", api.Errorf(api.Conflict, "a revoked token named %s has submitted DAGs (%s), which would run with "+
+			"the rights of the new one: remove them, submit them again with another token, or choose another --name",
+			name, strings.Join(dags, ", "))
+	}
 	ctx, cancel := context.WithTimeout(ctx, grantsTimeout)
 	defer cancel()
-	// The Permit is for an anonymous user, because an admin's Permit does not load the grants.
-	permit, lakeErr := g.grants.permit(ctx, LakeAccess{Lake: g.LakeAccess(ctx).Lake})
+	permit, lakeErr := g.anonymousPermit(ctx)
 	secret, err = k.Create(name, role, lifetime)
 	if err != nil {
 		return "", "", err
@@ -43,9 +49,8 @@ func (g *Guard) CreateToken(
 		notes = append(notes, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
 			name, strings.Join(lost, ", ")))
 	}
-	dags := g.dagsOf(token.Token{Name: name})
 	if dags != nil {
-		notes = append(notes, fmt.Sprintf("takes over the DAGs of the earlier %s (%s)", name, strings.Join(dags, ", ")))
+		notes = append(notes, fmt.Sprintf("takes over the DAGs of the expired %s (%s)", name, strings.Join(dags, ", ")))
 	}
 	if notes != nil {
 		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+

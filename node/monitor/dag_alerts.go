@@ -6,6 +6,7 @@ import (
 	"net/url"
 	"time"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/schedule"
 	"github.com/weirstream/weir/schedule/alert"
@@ -26,6 +27,9 @@ func (m *Monitor) AlertOfDAG(ctx context.Context, n book.News, a schedule.Alerts
 	}
 	m.opts.Log.Warn("a DAG needs somebody", "what", n.What, "dag", n.DAG, "run", n.Run, "reason", n.Reason, "who", to)
 	heard := false
+	if n.What == book.RunFailed {
+		n.Reason = m.opts.PublicReason(ctx, api.DAGResource, n.DAG, n.Reason)
+	}
 	channels, err := m.opts.Settings.ChannelsOfDAG(ctx, n.DAG)
 	errs := []error{err}
 	if err != nil {

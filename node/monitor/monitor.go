@@ -38,6 +38,8 @@ type Options struct {
 	Leads      func() error // fails if another job manager may lead by now
 	Log        *slog.Logger
 	Audits     status.AuditSource
+
+	PublicReason status.PublicReason
 }
 
 // A Monitor observes a cluster for one term of its leader. It changes no job and no DAG.
@@ -86,7 +88,7 @@ func (m *Monitor) Close() {
 func (m *Monitor) evaluateAlerts() (stop func()) {
 	alerter := status.NewAlerter(status.AlerterOptions{
 		Objects: m.opts.Store, Leads: m.opts.Leads, Channels: m.opts.Settings.Channels,
-		Freshness: m.observer.Freshness, Log: m.opts.Log,
+		Freshness: m.observer.Freshness, PublicReason: m.opts.PublicReason, Log: m.opts.Log,
 	})
 	failing := false
 	return background.Every(alertsEvery, func(ctx context.Context, _ int) {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/webclient"
 	"github.com/weirstream/weir/jobmanager"
+	"github.com/weirstream/weir/node/status"
 	"github.com/weirstream/weir/project/openlineage"
 	"github.com/weirstream/weir/schedule/book"
 )
@@ -23,6 +24,7 @@ type lineageRuns struct {
 	manager *jobmanager.Manager
 	book    *book.Book
 	jobs    map[dataflow.JobID]openlineage.Run // as of the last look
+	reasons map[string]string                  // the public ones by the keys of runs, so that a failed run costs one read of the grants
 }
 
 // reportLineage posts OpenLineage events until end is called.
@@ -35,13 +37,32 @@ func reportLineage(o Options) (end func()) {
 	stop := background.Every(lineageEvery, func(ctx context.Context, _ int) {
 		all, err := o.Settings.Store.All(ctx)
 		if err == nil { // otherwise the next look tries again, and requests for projects report the error
-			reporter.Observe(runs.of(all))
+			reporter.Observe(runs.withPublicReasons(ctx, runs.of(all), o.PublicReason))
 		}
 	})
 	return func() {
 		stop()
 		reporter.Close()
 	}
+}
+
+func (l *lineageRuns) withPublicReasons(
+	ctx context.Context, runs []openlineage.Run, public status.PublicReason,
+) []openlineage.Run {
+	before := l.reasons
+	l.reasons = map[string]string{}
+	for i, r := range runs {
+		if r.End != openlineage.Fail {
+			continue
+		}
+		key := r.Resource.Name + "/" + r.Task + "/" + r.Key
+		reason, known := before[key]
+		if !known {
+			reason = public(ctx, r.Resource.Kind, r.Resource.Name, r.Reason)
+		}
+		runs[i].Reason, l.reasons[key] = reason, reason
+	}
+	return runs
 }
 
 func (l *lineageRuns) of(projects []*api.Project) []openlineage.Run {

@@ -49,7 +49,12 @@ type AlerterOptions struct {
 	// Freshness is that of an Observer.
 	Freshness func(context.Context, *api.Project, []api.Dataset) map[api.Dataset]Freshness
 	Log       *slog.Logger
+
+	PublicReason PublicReason // nil: every reason may be sent
 }
+
+// A PublicReason returns what may leave the cluster of an error of a job or a DAG, which can quote rows.
+type PublicReason func(ctx context.Context, kind api.ResourceKind, name, reason string) string
 
 // An Alerter sends one alert when an incident begins and one when it ends.
 //
@@ -102,6 +107,9 @@ func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) er
 				continue
 			}
 			v, about := w.judge(p, f)
+			if _, open := a.state.Open[key]; v == bad && !open {
+				about.Reason = a.publicReason(ctx, w, about.Reason)
+			}
 			if w.limit > 0 && w.dataset.Kind != api.TopicDataset {
 				a.nextRead[key] = w.nextRead(p, f)
 			}
@@ -126,6 +134,17 @@ func (a *Alerter) Pass(ctx context.Context, projects []*api.Project, f Facts) er
 		}
 	}
 	return a.send(ctx, projects, f.Now)
+}
+
+func (a *Alerter) publicReason(ctx context.Context, w watch, reason string) string {
+	switch {
+	case a.opts.PublicReason == nil:
+	case w.job != "":
+		return a.opts.PublicReason(ctx, api.JobResource, w.job, reason)
+	case w.dag != "":
+		return a.opts.PublicReason(ctx, api.DAGResource, w.dag, reason)
+	}
+	return reason
 }
 
 // update opens or ends an incident, and reports whether that has changed anything.

@@ -113,6 +113,9 @@ func (in *inspection) job(r *api.Resource) {
 	case !known:
 		p.Kind, p.Summary, p.Help = api.ResourceMissing, "is not on the cluster", "apply"
 		p.Cause = "if this cluster replaces one that was lost, run weir recover instead of an apply"
+	case j.Denied != "":
+		p.Kind, p.Cause, p.Help = api.JobBlocked, j.Denied, "info "+r.Name
+		p.Summary = "is suspended, because " + j.Submitter + " has lost a privilege that it needs"
 	case j.hasReadAll(), j.Phase == fsm.Suspended && in.State == api.Applying && in.Waits(r.Name):
 		return
 	case j.Phase == fsm.Failed:

@@ -147,6 +147,8 @@ func (j *Job) health(now time.Time) (verdict, string) {
 	switch {
 	case j.Phase == fsm.Failed:
 		return bad, j.Reason
+	case j.Denied != "":
+		return bad, "it is suspended: " + j.Denied
 	case j.keepsRestarting(now):
 		return bad, "it keeps restarting: " + reason
 	case j.waits(now, failureWindow) && j.Phase != fsm.Suspended:

@@ -261,7 +261,10 @@ func (t *Tasks) prepare(ctx context.Context, m control.RunTask, dir string) (*La
 			return nil, err
 		}
 	}
+	// A task may choose another lake or cluster, but cannot hide from weir sql whose grants it runs under.
+	home := map[string]string{"WEIR_HOME_LAKE": env["WEIR_LAKE"], "WEIR_HOME_JOB_MANAGER": env["WEIR_JOB_MANAGER"]}
 	maps.Copy(env, own)
+	maps.Copy(env, home)
 	return &Launch{Task: m, Dir: work, Env: env, Masker: NewMasker(t.opts.Hide, m.Env, own, os.Environ())}, nil
 }
 

@@ -30,7 +30,6 @@ var textReaders = map[string]string{
 	"sql/internal/duck/hints.go:WithoutLine":     "DuckDB puts the excerpt of a query into the text",
 
 	"connectors/kafka/driver/outcome.go:unknownRequest": "franz-go does not export that error",
-	"connectors/mysql/driver/tls.go:aboutTLS":           "go-mysql keeps only the text of a connection's error",
 
 	"connectors/internal/batchtest":  "test code",
 	"internal/objstore/objstoretest": "test code",

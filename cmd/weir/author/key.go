@@ -13,8 +13,8 @@ import (
 func keyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "key", Short: "Manage the keys that sign packs and DAGs",
-		Long: `A cluster whose job managers have --signers runs only packs that were signed with one of those keys.
-With the setting dags.require_signature=true, that also applies to DAGs.`,
+		Long: `A cluster whose job managers have --signers runs only packs and DAGs that were signed with one of
+those keys.`,
 		Example: `  weir key new release.key`,
 	}
 	var format cli.Format

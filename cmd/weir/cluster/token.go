@@ -32,8 +32,9 @@ func revokeTokenCommand(c *client.Conn) *cobra.Command {
 	var release bool
 	cmd := &cobra.Command{
 		Use: "revoke NAME", Short: "Revoke an access token", Args: cobra.ExactArgs(1),
-		Long: `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks. A new
-token of the same name takes them over, but not the grants: weir token rotate keeps both.
+		Long: `Revokes the token with this name. DAGs that were submitted with it can no longer start tasks, and its
+jobs are suspended if they need a grant. A new token can take the name only when no DAG has it, and
+gets neither the jobs nor the grants: weir token rotate keeps all of them.
 
 For a user of single sign-on, it ends all sessions. Their name stays reserved for them.`,
 		Example: `  weir token revoke anna`,
@@ -73,7 +74,7 @@ It inherits no grants from an earlier token of its name. To replace a token, use
 				fmt.Fprintln(cmd.ErrOrStderr(), "warning:", t.Warning)
 			}
 			if t.Role == api.Role(token.Analyst) {
-				fmt.Fprintln(cmd.ErrOrStderr(), "note: an analyst can also read every database that has no grants at all")
+				fmt.Fprintln(cmd.ErrOrStderr(), "note: an analyst reads only what is granted to them or to PUBLIC")
 			}
 			fmt.Fprintln(cmd.ErrOrStderr(), t.Name, "passes this token with --token or WEIR_TOKEN; it is not shown again")
 			return c.Print(t, func(w io.Writer) { fmt.Fprintln(w, t.Token) })

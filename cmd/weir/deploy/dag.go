@@ -5,10 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 
-	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/cmd/weir/client"
 	"github.com/weirstream/weir/cmd/weir/source"
 	"github.com/weirstream/weir/project/apply"
@@ -29,17 +27,6 @@ func SignDAG(d *schedule.DAG, keyFile string) error {
 	}
 	d.SignedBy, d.Signature, err = pack.SignDAG(keyFile, definition)
 	return err
-}
-
-// warnOfUnsigned warns if a DAG runs unsigned code on a cluster that requires signed packs.
-func warnOfUnsigned(ctx context.Context, c *client.Conn, d schedule.DAG) {
-	if d.SignedBy != "" || !slices.ContainsFunc(d.Tasks, func(t schedule.Task) bool { return t.Process != nil }) {
-		return
-	}
-	if me, err := c.API.Me(ctx, api.MeParams{}); err == nil && me.SignedPacks {
-		c.Progress.Linef("warning: DAG %s is not signed, although the cluster has --signers: submit it with --sign KEY. "+
-			"The cluster setting dags.require_signature=true refuses unsigned DAGs", d.Name)
-	}
 }
 
 // ReadDAGs returns the DAGs of a file and their bundle. It reads no Airflow file that the project has already read.
@@ -84,13 +71,9 @@ func (s *Session) SubmitDAG(ctx context.Context, said io.Writer, d *schedule.DAG
 	if err := SignDAG(d, keyFile); err != nil {
 		return err
 	}
-	err := apply.SubmitDAG(ctx, s.conn.API, *d, func(t schedule.Task) (string, error) {
+	return apply.SubmitDAG(ctx, s.conn.API, *d, func(t schedule.Task) (string, error) {
 		return s.upload(ctx, said, source.JobPath(dir, t.Job), keyFile)
 	})
-	if err == nil {
-		warnOfUnsigned(ctx, s.conn, *d)
-	}
-	return err
 }
 
 // upload builds a pack where a folder or a flow is named, and uploads it.

@@ -170,7 +170,6 @@ func (o projectOperations) PrepareDAG(ctx context.Context, d *project.DAG) (api.
 		return def, err
 	}
 	err := SignDAG(&def, o.keyFile)
-	warnOfUnsigned(ctx, o.c, def)
 	return def, err
 }
 

@@ -99,7 +99,7 @@ func whyNot(j jobmanager.Info) string {
 	if j.Phase == fsm.Running || j.Phase == fsm.Finished {
 		return ""
 	}
-	return j.Reason
+	return cmp.Or(j.Denied, j.Reason) // the reason is hidden from a user who has lost the grant on an input
 }
 
 // waitsFor is whyNot behind what is to happen before the job runs.

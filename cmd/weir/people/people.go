@@ -81,13 +81,12 @@ func (c *Cluster) Resolve(ctx context.Context, name string) (id string, known bo
 	return c.Known(ctx, token, name)
 }
 
-// Known tells the holder of a token whether a name exists, and its ID. A job manager of an older weir does not
-// say, and then there may be.
+// Known tells the holder of a token whether a name exists, and its ID.
 func (c *Cluster) Known(ctx context.Context, token, name string) (id string, known bool, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	me, err := c.me(ctx, token, name)
-	return me.KnownID, me.Known == nil || *me.Known, err
+	return me.KnownID, me.Known != nil && *me.Known, err
 }
 
 // Who returns who says a token. While no job manager answers, what one said before counts. An answer that is in use
@@ -128,6 +127,7 @@ func (c *Cluster) renew(ctx context.Context, token string) (catalog.Person, erro
 	who := catalog.Person{Name: me.Name, ID: me.ID, Groups: me.Groups, Admin: me.Role == "admin"}
 	who.Analyst = me.Role == "analyst"
 	who.Viewer = me.Role == "viewer" || who.Analyst
+	who.NeedsGrant = who.Viewer
 	switch {
 	case err != nil && ctx.Err() != nil: // which says nothing of the token or the cluster
 		return who, err

@@ -20,6 +20,9 @@ func (l *Lake) MayUseFiles(ctx context.Context, location string, need ...catalog
 	if !l.GuardsFiles {
 		return nil
 	}
+	if err := l.mayInHome(ctx, location, need...); err != nil {
+		return err
+	}
 	if err := l.LoadRights(ctx); err != nil || l.guard.rights.Version() == 0 {
 		return err
 	}
@@ -39,6 +42,35 @@ func (l *Lake) MayUseFiles(ctx context.Context, location string, need ...catalog
 		return fmt.Errorf("the statement names files that need a grant: %w", err)
 	}
 	return err
+}
+
+// RestrictsFiles reports whether MayUseFiles may refuse any file.
+func (l *Lake) RestrictsFiles(ctx context.Context) bool {
+	return l.MayUseFiles(ctx, l.Root, catalog.Select) != nil || l.home != nil && l.home.RestrictsFiles(ctx)
+}
+
+// GuardHome applies the grants of another lake to its files, however this lake reaches them. Without that, a task would
+// escape them by taking a closed database as its lake.
+func (l *Lake) GuardHome(root string, person func(context.Context) (catalog.Person, error)) (err error) {
+	if l.home, err = Open(root, false); err != nil {
+		return err
+	}
+	l.home.GuardsFiles = true
+	l.home.Identify(Access{Person: person})
+	return nil
+}
+
+// mayInHome is MayUseFiles for the lake of GuardHome.
+func (l *Lake) mayInHome(ctx context.Context, location string, need ...catalog.Right) error {
+	if l.home == nil {
+		return nil
+	}
+	// A task can have the keys of another store in place of the cluster's, and must then still reach that store.
+	elsewhere := !l.home.isWithin(location) && l.home.foldersOf(location) == nil
+	if elsewhere && !l.home.Local && l.home.LoadRights(ctx) != nil {
+		return nil
+	}
+	return l.home.MayUseFiles(ctx, location, need...)
 }
 
 // mayUseFolders is MayUseFiles for a path below the lake.

@@ -41,6 +41,7 @@ type Lake struct {
 
 	GuardsFiles bool      // grants also apply to the files that statements name by their paths
 	outliers    []outlier // nil until they are needed
+	home        *Lake     // as GuardHome has set it, or nil
 
 	Warn   func(text string) // may be nil
 	warned []string
@@ -194,6 +195,9 @@ func (l *Lake) reopen(ctx context.Context, at string, path []string) (*deltalake
 // statement notices when it writes what it has read.
 func (l *Lake) OpenAt(ctx context.Context, at string) (*deltalake.Table, error) {
 	l.WarnOfURL(at)
+	if err := l.mayInHome(ctx, at, catalog.Select); err != nil { // a link or a LOCATION can lead there
+		return nil, err
+	}
 	key := catalog.Canonical(at)
 	if staged := l.Tx.staged(key); staged != nil {
 		t := staged.Table()

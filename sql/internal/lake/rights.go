@@ -179,7 +179,7 @@ func (l *Lake) MayIn(ctx context.Context, database string, need ...catalog.Right
 	return l.decide(ctx, catalog.OnDatabase(database), need...)
 }
 
-// decide asks who the user is only if that matters. Where all may read, it matters only who writes.
+// decide asks who the user is only if that matters.
 func (l *Lake) decide(ctx context.Context, on catalog.Object, need ...catalog.Right) error {
 	if catalog.Writes(need...) && (l.guard.readOnly || !l.guard.stages()) {
 		if err := l.MayChangeNow(); err != nil {
@@ -189,8 +189,13 @@ func (l *Lake) decide(ctx context.Context, on catalog.Object, need ...catalog.Ri
 	if err := l.LoadRights(ctx); err != nil {
 		return err
 	}
+	if on.Database != "" {
+		if err := l.mayInHome(ctx, l.Root, need...); err != nil {
+			return err
+		}
+	}
 	if !l.guard.rights.Closed(on) {
-		return l.guard.mayInOpen(ctx, on, need)
+		return l.mayInOpen(ctx, on, need)
 	}
 	who, err := l.Who(ctx)
 	if err != nil && on.Database == "" {
@@ -202,9 +207,11 @@ func (l *Lake) decide(ctx context.Context, on catalog.Object, need ...catalog.Ri
 	return l.guard.rights.Decide(who, on, need...)
 }
 
-// mayInOpen is decide for an object without grants, which a viewer may only read.
-func (g *guard) mayInOpen(ctx context.Context, on catalog.Object, need []catalog.Right) error {
-	if g.writer == nil || !catalog.Writes(need...) {
+// mayInOpen is decide for an object without grants, which viewers and analysts may not use. Only a
+// server asks who reads it: any other session has the lake's files, and must work without a cluster.
+func (l *Lake) mayInOpen(ctx context.Context, on catalog.Object, need []catalog.Right) error {
+	g := &l.guard
+	if g.writer == nil || !l.Confined && !catalog.Writes(need...) {
 		return nil
 	}
 	who, err := g.writer(ctx)
@@ -356,4 +363,9 @@ func (l *Lake) Identify(a Access) {
 func (l *Lake) Rights() *catalog.Rights { return l.guard.rights }
 
 // ForgetRights makes the next check read the rights again.
-func (l *Lake) ForgetRights() { l.guard.rights = nil }
+func (l *Lake) ForgetRights() {
+	l.guard.rights = nil
+	if l.home != nil {
+		l.home.ForgetRights()
+	}
+}

@@ -38,7 +38,14 @@ test("a page at another port cannot act for the user", async ({ page, context, s
   expect((await shop.get("/jobs/orders")).phase).toBe("running");
 });
 
+/** An analyst reads only what is theirs or granted. A grant would close the databases to the other tests' users. */
+async function giveDatabasesToAnalyst(shop) {
+  const { names } = await shop.get("/databases");
+  shop.run(["sql", names.map((name) => `ALTER DATABASE "${name}" OWNER TO ada`).join("; ")]);
+}
+
 test("an analyst runs queries, and is offered nothing else", async ({ page, shop }) => {
+  await giveDatabasesToAnalyst(shop);
   const refused: string[] = [];
   page.on("response", (response) => response.status() === 403 && refused.push(response.url()));
   await logIn(page, shop, "analyst");
@@ -74,6 +81,7 @@ for (const [role, expected, tag] of [
     page,
     shop,
   }) => {
+    if (role === "analyst") await giveDatabasesToAnalyst(shop);
     const found = new Set();
     let waiting = 0;
     const counted = (request) => !/\/(events|log)\b/.test(request.url());

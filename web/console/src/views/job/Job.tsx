@@ -58,6 +58,7 @@ export default function Job({ name }: { name: string }): ReactNode {
                   <Reason text={job.reason} />
                 </Notice>
               )}
+              {job.access_denied && <Notice tone="bad">The job is suspended: {job.access_denied}.</Notice>}
               {steps?.trouble && <Notice tone="warn">{sentence(steps.trouble)}</Notice>}
               {steps?.unknown && (
                 <Notice tone="warn">The graph shows internal operators, because {steps.unknown}</Notice>
