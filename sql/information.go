@@ -35,6 +35,7 @@ func (s *Session) Tables(ctx context.Context) (out []Table, err error) {
 		}
 		for _, f := range schema.Fields {
 			c := TableColumn{Name: f.Name, Type: ducksql.TypeName(f.Type), Null: f.Nullable}
+			c.Securable = catalog.OnColumn(catalog.OnTable(t.Schema, t.Name), f)
 			_ = json.Unmarshal(f.Metadata["comment"], &c.Comment) // most have none
 			t.Columns = append(t.Columns, c)
 		}
@@ -55,9 +56,17 @@ func (s *Session) Contents(ctx context.Context) (databases []string, tables []Ta
 		t := &tables[i]
 		path := stmt.InLake([]string{t.Schema, t.Name})
 		t.MaySelect, t.MayModify = s.lake.Allows(ctx, path, catalog.Select), s.lake.Allows(ctx, path, catalog.Modify)
+		for i, c := range t.Columns {
+			t.Columns[i].MaySelect = t.MaySelect || s.lake.MayUse(catalog.Unobserved(ctx), c.Securable, catalog.Select) == nil
+		}
 	}
 	databases, err = s.lake.Databases(ctx)
 	return databases, tables, err
+}
+
+// MayCreateIn reports whether the session's user may create tables in a database.
+func (s *Session) MayCreateIn(ctx context.Context, database string) bool {
+	return s.lake.MayIn(ctx, database, catalog.Create) == nil
 }
 
 // information is DuckDB's schema for what the lake has to say in information_schema.

@@ -153,7 +153,7 @@ func command() *cobra.Command {
 			if server.forScript {
 				return serveScript(cmd, door, server, o)
 			}
-			_, o.GrantsOnFiles = os.LookupEnv("WEIR_TASK") // a task's env can empty the variable, but not remove it
+			guardTask(cmd, &o)
 			text, err := statements(cmd.InOrStdin(), args, files)
 			if err != nil {
 				return err
@@ -181,7 +181,8 @@ func command() *cobra.Command {
 	f.VarP(&format, "output", "o", "output format: table, json (one object per line), csv, parquet (of one query) or chart (of two or three columns)")
 	f.BoolVar(&escapeFormulas, "escape-formulas", false, "with -o csv, put an apostrophe before text that a spreadsheet would evaluate, such as =1+1")
 	f.StringVar(&o.Dialect, "dialect", sql.Dialects[0], "SQL dialect: duckdb, spark or flink; with --listen, that of connections which set no other")
-	f.StringVar(&o.TimeZone, "time-zone", "", "session time zone, such as Europe/Oslo or +05:30 (default UTC)")
+	f.StringVar(&o.TimeZone, "time-zone", "",
+		"session time zone, such as Europe/Oslo or +05:30 (default: that of the projects, or UTC)")
 	f.BoolVar(&ansi, "ansi", true, "Spark's ANSI mode; with --ansi=false, integers wrap around and invalid casts are null")
 	f.Var(&on, "engine", "engine that runs the statements: duckdb in this process, or spark on an existing server, in Spark SQL")
 	f.StringVar(&remote, "remote", "", "address of the Spark Connect server, such as sc://HOST:15002 (default $SPARK_REMOTE)")
@@ -257,7 +258,8 @@ func addServerFlags(cmd *cobra.Command, server *sqlServer) {
 		"with --listen, the folder that keeps indexes across restarts (default: they are built again in --temp)")
 	f.StringVar(&server.indexCache, "index-cache", "256MiB", "with --listen, the memory that all indexes share")
 	f.StringVar(&server.Operators, "operators", "",
-		"with --listen, the meaning of operators such as /: duckdb or postgresql (default: duckdb, with warnings)")
+		"with --listen, the meaning of operators such as /: postgresql or duckdb "+
+			"(default: postgresql, but a write whose rows depend on it is refused)")
 	f.IntVar(&server.Connections, "connections", 0,
 		fmt.Sprintf("maximum number of concurrent clients with --listen (default %d)", pgwire.DefaultConnections))
 	f.IntVar(&server.Queries, "queries", 0,
@@ -322,6 +324,14 @@ func serve(cmd *cobra.Command, door *people.Door, s *sqlServer, o sql.Options) (
 	}
 	defer func() { err = errors.Join(err, s.Indexes.Close()) }()
 	s.SQL = o
+	if o.TimeZone == "" && s.listen != "" {
+		s.Zone = door.Zone(o.Lake)
+	}
+	if s.Zone != nil && door.Asks() == nil { // with --login, only the clients have tokens to ask with
+		if _, err := door.Zone(o.Lake)(cmd.Context(), ""); errors.As(err, new(*people.ZoneConflict)) {
+			return err // any other error may pass
+		}
+	}
 	s.Who, s.Resolve, s.Sinks = door.Asks(), door.Tells(), door.Sinks(cmd)
 	s.Audit = audit.New(o.Lake, clock.Wall(), s.Log)
 	defer s.Audit.Close()

@@ -18,7 +18,7 @@ func executions(text string) (all []pgproto3.FrontendMessage) {
 	return all
 }
 
-// The cases without a notice have the results of PostgreSQL.
+// The cases without a notice or the error 25001 have the results of PostgreSQL.
 func TestImplicitTransactions(t *testing.T) {
 	t.Parallel()
 	config, err := pgx.ParseConfig(serve(t, 1))
@@ -52,15 +52,17 @@ func TestImplicitTransactions(t *testing.T) {
 		{"begin; ADD; FAIL; commit", "error 23502", "0", 'E', 0},
 		{"ADD; savepoint p", "error 25P01", "0", 'I', 0},
 		{"create or replace view v as select 1 as a", "CREATE VIEW", "0", 'I', 0},
-		{"ADD; optimize t; ADD; FAIL", "error 23502", "2", 'I', 1},
-		{"ADD; FAIL; optimize t", "error 23502", "1", 'I', 1},
-		{"ADD; drop view v; FAIL", "error 23502", "1", 'I', 1},
+		{"optimize t; ADD; FAIL", "error 23502", "0", 'I', 1},
+		{"ADD; FAIL; optimize t", "error 23502", "0", 'I', 0},
+		{"ADD; optimize t", "error 25001", "0", 'I', 0},
+		{"ADD; drop view v", "error 25001", "0", 'I', 0},
+		{"ADD; commit; drop view v; ADD", "UPDATE 1", "2", 'I', 1},
 	} {
 		text := long.Replace(k.text)
 		for protocol, messages := range map[string][]pgproto3.FrontendMessage{
 			"simple": {&pgproto3.Query{String: text}}, "extended": append(executions(text), &pgproto3.Sync{}),
 		} {
-			expect(t, c, "insert overwrite t values (0); create or replace view v as select 1 as a")
+			expect(t, c, "create or replace view v as select 1 as a; insert overwrite t values (0)")
 			notices = 0
 			last := lastAnswer(t, c, messages...)
 			if status := c.PgConn().TxStatus(); last != k.last || status != k.status || notices != k.notices {

@@ -120,3 +120,25 @@ func TestGrantsEqualPostgres(t *testing.T) {
 		t.Error("one of the outcomes was never compared")
 	}
 }
+
+// The functions that tell privileges answer for the connection's user, and fail for anyone else.
+func TestPrivilegeFunctions(t *testing.T) {
+	address := start(t, &pgwire.Server{SQL: sql.Options{Threads: 1}, Who: tokenIsName})
+	expectEach(t, connectAs(t, address, "root"), "create table g.t (id int, card text); grant select (id) on g.t to anna")
+	anna := connectAs(t, address, "anna")
+	for call, want := range map[string]string{
+		"has_table_privilege('g.t', 'select')":                    "f",
+		"has_any_column_privilege('g.t', 'select')":               "t",
+		"has_any_column_privilege(current_user, 'g.t', 'SELECT')": "t",
+		"has_any_column_privilege('g.t', 'insert')":               "f",
+		"has_column_privilege('g.t', 'id', 'select, update')":     "t",
+		"has_column_privilege('anna', 'g.t', 2, 'select')":        "f",
+		"has_schema_privilege('g', 'usage')":                      "t",
+		"has_schema_privilege('g', 'create')":                     "f",
+		"has_schema_privilege('main', 'create')":                  "t",
+		"has_table_privilege('root', 'g.t', 'select')":            "error 0A000",
+		"has_table_privilege('g.t', 'select with grant option')":  "error 0A000",
+	} {
+		expect(t, anna, "select "+call, want)
+	}
+}

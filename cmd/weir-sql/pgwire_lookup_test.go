@@ -42,7 +42,7 @@ func serveIndexed(t *testing.T) *indexedServer {
 	address := start(t, &pgwire.Server{SQL: sql.Options{Lake: lake}, Indexes: indexes, Who: tokenIsName, Audit: log})
 	s := &indexedServer{t, address, connectAs(t, address, "root"), log}
 	expect(t, s.root, `create schema s; create table s.t as select (i % 3)::int as Shop, 'k' || i as sku,
-		(i * 1.25)::decimal(10, 2) as price, i::tinyint as tiny, nullif(i, 4) as gap, (i / 10)::real as f, i > 3 as b,
+		(i * 1.25)::decimal(10, 2) as price, i::tinyint as tiny, nullif(i, 4) as gap, (i::float / 10)::real as f, i > 3 as b,
 		date '1969-12-29' + i::int as day, timestamptz '2026-01-01 00:00:00Z' + to_microseconds(i) as seen,
 		encode(sku) as raw, '' as blank, [seen, null] as l, {'p': price, 'd': day} as r, map {sku: f} as m
 		from range(9) r(i)`)
@@ -276,9 +276,7 @@ func TestLookupKeyForms(t *testing.T) {
 	s := serveIndexed(t)
 	const id = "00000000-0000-0000-0000-0000000000ab"
 	const create = "create table k (i int, m numeric(10,2), w numeric, y bytea, u uuid, z timestamp without time zone)"
-	if warnings := expectWarned(t, s.root, create, ""); len(warnings) != 1 {
-		t.Errorf("a uuid column gives the warnings %q", warnings)
-	}
+	expect(t, s.root, create)
 	expect(t, s.root, `insert into k values (7, 9.95, 0.00000001, '\x00ff'::bytea, '`+strings.ReplaceAll(id, "-", "")+
 		`', '2026-03-29 02:30:00'), (9, 1, 1, null, null, null)`)
 	for _, name := range strings.Fields("i m w y u z") {

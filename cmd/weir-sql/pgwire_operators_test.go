@@ -1,11 +1,14 @@
 package main_test
 
 import (
+	"encoding/hex"
+	"errors"
 	"os"
 	"strings"
 	"testing"
 
 	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgproto3"
 
 	"github.com/weirstream/weir/sql/pgwire"
@@ -28,24 +31,15 @@ func expectWarned(t *testing.T, c *pgx.Conn, text, want string) (warnings []stri
 	return warnings
 }
 
-// An operator keeps DuckDB's meaning and warns once, unless the connection has chosen a meaning.
+// A query has PostgreSQL's meaning unless the connection has chosen DuckDB's. Until it has chosen, the same query is
+// refused in a write if the meaning matters.
 func TestOperators(t *testing.T) {
 	data, err := os.ReadFile("testdata/operators.txt")
 	if err != nil {
 		t.Fatal(err)
 	}
 	address := serve(t, 16)
-	plain, postgres := connect(t, address), connect(t, address+"?operators=postgresql")
-	warned := map[string]bool{}
-	// Casts warn with either meaning of the operators, which TestNumericIsNotRoundedSilently checks.
-	operatorWarnings := func(c *pgx.Conn, query, want string) (all []string) {
-		for _, w := range expectWarned(t, c, query, want) {
-			if !strings.Contains(w, "numeric(38,18) or numeric(18,3)") {
-				all = append(all, w)
-			}
-		}
-		return all
-	}
+	plain, duck := connect(t, address), connect(t, address+"?operators=duckdb")
 	for line := range strings.Lines(string(data)) {
 		if strings.HasPrefix(line, "create") {
 			expect(t, plain, line)
@@ -55,25 +49,63 @@ func TestOperators(t *testing.T) {
 			continue
 		}
 		query, part := fields[0], strings.TrimSpace(fields[3])
-		if warned[part] {
-			plain, warned = connect(t, address), map[string]bool{}
+		if w := append(expectWarned(t, duck, query, fields[1]), expectWarned(t, plain, query, fields[2])...); w != nil {
+			t.Errorf("%s warns: %q", query, w)
 		}
-		warned[part] = part != ""
-		warnings := operatorWarnings(plain, query, fields[1])
-		if (warnings == nil) != (part == "") || !strings.Contains(strings.Join(warnings, ""), part) {
-			t.Errorf("%s: want a warning with %q, got %q", query, part, warnings)
-		}
-		w := append(operatorWarnings(plain, query, fields[1]), operatorWarnings(postgres, query, fields[2])...)
-		if w != nil {
-			t.Errorf("%s: further warnings: %q", query, w)
+		_, err := plain.Exec(t.Context(), "create or replace temp table written as "+query)
+		failure, _ := errors.AsType[*pgconn.PgError](err)
+		switch {
+		case part != "" && (failure == nil || failure.Code != "55000" || !strings.Contains(failure.Message, part)):
+			t.Errorf("a write of %s: got %v, want a refusal with %q", query, err, part)
+		case part == "" && failure != nil && "error "+failure.Code != fields[2]:
+			t.Errorf("a write of %s: %v", query, err)
+		case part == "" && failure == nil:
+			expectWarned(t, plain, "from written", fields[2])
 		}
 	}
+}
+
+func TestWritesNeedAMeaningOnlyIfItMatters(t *testing.T) {
+	c := connect(t, serve(t, 1))
+	expect(t, c, "create table t (k int, n int, s text); insert into t values (1, 7, 'a'), (2, null, 'b')")
+	for _, write := range []string{
+		"insert into t values (3, 7 / 2, '')", "update t set n = n / 2", "delete from t where n / 2 = 3",
+		"with c as (select n / 2 as n from t) insert into t select 3, n, '' from c",
+		"merge into t using t u on t.k = u.k when matched then update set n = u.n / 2",
+		"create table u as select * from t order by n desc limit 1", "update t set n = 0 where 'a' like s",
+		"create view v as select rank() over (order by k desc) as r from t",
+	} {
+		expect(t, c, write, "error 55000")
+	}
+	expect(t, c, "create table u as select * from t order by n desc; update u set n = n * 2 where s like 'a%'")
+	expect(t, c, "select sum(n), current_setting('operators_chosen') from t", "7|off")
+	expect(t, c, "set operators = postgresql; update t set n = n / 2")
+	expect(t, c, "select sum(n), current_setting('operators_chosen') from t", "3|on")
+}
+
+// However a uuid is spelled and written, it is found by its usual spelling.
+func TestUUIDsAreNormalized(t *testing.T) {
+	c := connect(t, serve(t, 1))
+	const usual, bare = "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", "A0EEBC999C0B4EF8BB6D6BB9BD380A11"
+	expect(t, c, "create table t (k int, u uuid, others uuid[]); insert into t values (1, '"+bare+"', null), (2, null, null)")
+	expect(t, c, "begin; insert into t (k, u) values (3, '{"+usual+"}'); commit; update t set u = '"+bare+"' where k = 2")
+	raw, _ := hex.DecodeString(bare)
+	for options, data := range map[string]string{
+		"":                bare + "\n",
+		"(format binary)": "PGCOPY\n\xff\r\n\x00" + strings.Repeat("\x00", 8) + "\x00\x01\x00\x00\x00\x10" + string(raw),
+	} {
+		if _, err := c.PgConn().CopyFrom(t.Context(), strings.NewReader(data), "copy t (u) from stdin "+options); err != nil {
+			t.Errorf("COPY %s: %v", options, err)
+		}
+	}
+	expect(t, c, "select count(*) from t where u = '"+usual+"'", "5")
+	expect(t, c, "insert into t (u) values ('none')", "error 22P02")
 }
 
 // The server's default applies to every kind of statement, and a view keeps the meaning that it was created with.
 func TestOperatorsSetting(t *testing.T) {
 	c := connect(t, "postgres://me@"+start(t, &pgwire.Server{Operators: "postgresql"})+"/lake")
-	expect(t, c, `create table t as select 31 / 2 as n, 'a_' as s; update t set n = n / 2 where s ~~ 'a\_';
+	expect(t, c, `create table t as select 31 / 2 as n, 'a_' as s; update t set n = n / 2 where s ~~ 'a\_'; commit;
 		create view v as select n / 2 as h from t; create temp table u as select n / 2 as h from t`)
 	expect(t, c, "create index i on t (n)")
 	expect(t, c, "update t set n = n / 0", "error 22012")
@@ -87,26 +119,17 @@ func TestOperatorsSetting(t *testing.T) {
 	expect(t, c, "reset operators; show operators", "postgresql")
 }
 
-// A cast to numeric warns where it may have to round.
+// A cast to numeric fails where it would have to round.
 func TestNumericIsNotRoundedSilently(t *testing.T) {
 	c := connect(t, serve(t, 1))
 	expect(t, c, `create table t (f float, s text, d numeric);
 		insert into t values (1e-30, '0.1234567890123456789', 1234567.89::float)`)
-	for cast, want := range map[string]string{
-		"f::numeric": "0.000000000000000000", "cast(s as numeric)": "0.123456789012345679",
-		"(1e0 / 70000)::numeric": "0.000014285714285714",
+	for _, text := range []string{
+		"select f::numeric from t", "select cast(s as numeric) from t", "select (1e0 / 70000)::numeric",
+		"select round(0.3333333333333333333333333333::numeric * 300000000000)",
+		"create view v as select (f + 1)::numeric as n from t",
 	} {
-		query := "select " + cast + " from t"
-		if got := strings.Join(expectWarned(t, c, query, want), ""); !strings.Contains(got, cast+" is rounded") {
-			t.Errorf("%s warns %q", cast, got)
-		}
-		if again := expectWarned(t, c, query, want); again != nil {
-			t.Errorf("%s warns again: %q", cast, again)
-		}
+		expect(t, c, text, "error 22003")
 	}
-	const third = "select round(0.3333333333333333333333333333::numeric * 300000000000)"
-	if expectWarned(t, c, third, "100000000000") == nil {
-		t.Error("a constant was rounded silently")
-	}
-	expect(t, c, "select try_cast(s as numeric), d from t", "|1234567.890000000000000000")
+	expect(t, c, "select try_cast(s as numeric), s::numeric(18,3), d from t", "|0.123|1234567.890000000000000000")
 }

@@ -2,11 +2,21 @@ package main_test
 
 import (
 	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/jackc/pgx/v5"
 	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/weirstream/weir/cmd/weir/people"
+	"github.com/weirstream/weir/cmd/weir/target"
+	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/sql/pgwire"
 )
 
 // sqlState runs statements and returns the code of their error, "" if there is none.
@@ -110,4 +120,50 @@ func TestPreparedStatementOfReplacedTable(t *testing.T) {
 			t.Errorf("%s, prepared again: %v", columns, err)
 		}
 	}
+}
+
+// The role viewer is for those who may see no rows, also where a database has no grants.
+func TestAViewerReadsOnlyWithAGrant(t *testing.T) {
+	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"name": %q, "role": %[1]q}`, strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer "))
+	}))
+	defer cluster.Close()
+	who := people.New(&target.Target{Cluster: target.Cluster{Address: cluster.Listener.Addr().String()}}, clock.Wall()).Who
+	address := start(t, &pgwire.Server{Who: who})
+	expectEach(t, connectAs(t, address, "admin"), "create table open.t as select 1 as n; create table gold.t as select 2 as n;"+
+		"grant select on gold.t to viewer, analyst")
+	for role, want := range map[string]string{"viewer": "error 42501", "analyst": "error 42501", "operator": "1"} {
+		c := connectAs(t, address, role)
+		expect(t, c, "select n from open.t", want)
+		if role != "operator" {
+			expect(t, c, "select n from gold.t", "2")
+		}
+	}
+}
+
+// The server has the zone of the cluster's projects. If they disagree, somebody has to name one.
+func TestZoneOfProjects(t *testing.T) {
+	var zones atomic.Pointer[[2]string]
+	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		const text = `{"projects": [{"project": "a", "sql": {"time_zone": %q}}, {"project": "b", "sql": {"time_zone": %q}}]}`
+		fmt.Fprintf(w, text, zones.Load()[0], zones.Load()[1])
+	}))
+	defer cluster.Close()
+	now := clock.NewFake(time.Now())
+	named := &target.Target{Cluster: target.Cluster{Address: cluster.Listener.Addr().String()}, Named: true}
+	address := "postgres://me@" + start(t, &pgwire.Server{Zone: people.New(named, now).Zone("")}) + "/lake"
+	const day = "select timestamptz '2026-01-01 23:30:00Z'::date"
+
+	zones.Store(&[2]string{"Asia/Tokyo", "Asia/Tokyo"})
+	expect(t, connect(t, address), day, "2026-01-02")
+
+	zones.Store(&[2]string{"Asia/Tokyo", ""})
+	now.Advance(time.Minute)
+	if _, err := pgx.Connect(t.Context(), address); stateOf(err) != "55000" || !strings.Contains(err.Error(), "b has UTC") {
+		t.Errorf("a connection without a zone: %v", err)
+	}
+	expect(t, connect(t, address+"?options=-cTimeZone%3DUTC"), day, "2026-01-01")
+	expect(t, connect(t, address+"?timezone=Europe/Oslo"), day, "2026-01-02")
 }

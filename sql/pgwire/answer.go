@@ -90,7 +90,6 @@ func (a *answer) Row(values []any) (err error) {
 		if row[i], err = a.encode(i, v); err != nil {
 			return err
 		}
-		a.c.confirm(v)
 		a.c.pending += len(row[i]) + 4
 	}
 	if a.copy != nil {

@@ -17,15 +17,14 @@ import (
 //
 //   - A single statement needs no transaction. So the first Execute waits for the next message, which tells whether it
 //     is the only one.
-//   - If a statement cannot be staged, each commits by itself. Where that turns out only later, what has been staged is
-//     committed at that point.
+//   - A statement that cannot be staged commits by itself, after the definitions that were staged before it. If rows
+//     were written before it, it is refused: a client that repeats a failed batch would write them twice.
 type batch struct {
 	c        *conn
 	waiting  *pgproto3.Execute
-	several  bool   // it may have more than one statement
-	implicit bool   // the open transaction ends with the batch
-	unstaged string // the command of a statement that cannot be staged
-	noticed  bool   // the client was told of that
+	several  bool // it may have more than one statement
+	implicit bool // the open transaction ends with the batch
+	noticed  bool // the client was told of a statement that cannot be staged
 
 	// These let the implicit transaction run again after a conflict.
 	executed  []portal
@@ -51,25 +50,6 @@ func (c *conn) Send(m pgproto3.BackendMessage) {
 	}
 	if !b.repeating {
 		c.Backend.Send(m)
-	}
-}
-
-// look notes a statement of the batch, which may not have run yet.
-func (b *batch) look(text string) {
-	if d := b.c.settings.grammar; b.unstaged == "" && !sql.Stageable(text, d) {
-		b.unstaged = sql.Command(text, d)
-	}
-}
-
-// skipped notes a message that is ignored after an error.
-func (b *batch) skipped(m pgproto3.FrontendMessage) {
-	switch m := m.(type) {
-	case *pgproto3.Parse:
-		b.look(m.Query)
-	case *pgproto3.Bind:
-		if st := b.c.statements[m.PreparedStatement]; st != nil {
-			b.look(st.text)
-		}
 	}
 }
 
@@ -112,8 +92,7 @@ func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 	if explicit := c.sql.Transaction().Open() && !b.implicit; explicit || !b.several || control != nil {
 		return c.execute(ctx, p, limit)
 	}
-	b.look(p.of.text)
-	if b.unstaged == "" {
+	if sql.Stageable(p.of.text, c.settings.grammar) {
 		b.begin()
 		b.executed, b.once = append(b.executed, *p), b.once || !repeatable(p, limit)
 		err := c.execute(ctx, p, limit)
@@ -123,9 +102,13 @@ func (b *batch) run(ctx context.Context, p *portal, limit int64) error {
 		if !errors.As(err, new(*sql.TransactionError)) {
 			return err
 		}
-		b.executed, b.unstaged, p.rows = b.executed[:len(b.executed)-1], p.of.command, nil
+		b.executed, p.rows = b.executed[:len(b.executed)-1], nil
 	}
-	b.notice()
+	if b.implicit && slices.ContainsFunc(b.executed, writesRows) {
+		return faultf("25001", "this %s statement cannot be rolled back, so it cannot be in one transaction with the rows "+
+			"that were written before it in the same message or batch: send it separately, or after COMMIT", p.of.command)
+	}
+	b.notice(p.of.command)
 	if err := b.commit(ctx); err != nil {
 		return err
 	}
@@ -148,11 +131,15 @@ func repeatable(p *portal, limit int64) bool {
 	return slices.Contains(writes, p.of.command) || p.of.command == "SET" && !aboutVariable(p.of.text)
 }
 
-func (b *batch) notice() {
+func writesRows(p portal) bool {
+	return slices.Contains([]string{"INSERT", "UPDATE", "DELETE", "MERGE", "TRUNCATE", "COPY"}, p.of.command)
+}
+
+func (b *batch) notice(command string) {
 	if !b.noticed {
 		b.c.Send(&pgproto3.NoticeResponse{Severity: "NOTICE", SeverityUnlocalized: "NOTICE", Code: "00000",
-			Message: "this " + b.unstaged + " statement cannot be rolled back, so the statements that were sent with it " +
-				"are not one transaction, and each commits by itself: send it separately"})
+			Message: "this " + command + " statement cannot be rolled back, so it and the statements before it stay " +
+				"if a later one fails"})
 	}
 	b.noticed = true
 }
@@ -199,8 +186,6 @@ func (b *batch) end(ctx context.Context) error {
 	switch {
 	case !b.implicit:
 		return nil
-	case b.unstaged != "":
-		b.notice()
 	case b.c.failed:
 		return b.c.finishTransaction(ctx, false)
 	}

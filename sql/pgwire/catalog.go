@@ -182,12 +182,13 @@ func (c *systemCatalog) addContents(ctx context.Context, rows map[string][]strin
 		add("pgc.classes", "(%d, %s, %d, %s, %d, %d, %s, %s, %t, %t, %t)", id, quote(t.Name), number(t.Schema), quote(t.Schema), len(t.Columns), t.Bytes,
 			quote(t.View), quote(t.Comment), strings.EqualFold(t.Schema, c.sql.Within()), t.MaySelect, t.MayModify)
 		for i, col := range t.Columns {
-			add("pgc.columns", "(%d, %s, %d, %d, %d, %t, %s)", id, quote(col.Name), i+1, oidOf(col.Type), modifierOf(col.Type), !col.Null, quote(col.Comment))
+			add("pgc.columns", "(%d, %s, %d, %d, %d, %t, %s, %t)", id, quote(col.Name), i+1, oidOf(col.Type),
+				modifierOf(col.Type), !col.Null, quote(col.Comment), col.MaySelect)
 		}
 	}
 	slices.Sort(schemas)
 	for _, name := range slices.Compact(schemas) {
-		add("pgc.spaces", "(%d, %s)", number(name), quote(name))
+		add("pgc.spaces", "(%d, %s, %t)", number(name), quote(name), c.sql.MayCreateIn(ctx, name))
 	}
 	return nil
 }

@@ -6,10 +6,11 @@ CREATE TABLE pgc.activity (_pid INTEGER, _user VARCHAR, _application VARCHAR, _q
 	_address VARCHAR, _port INTEGER, _connected TIMESTAMPTZ, _transaction TIMESTAMPTZ, _started TIMESTAMPTZ, _changed TIMESTAMPTZ,
 	_lookups BIGINT, _engine BOOLEAN);
 CREATE TABLE pgc.settings (_name VARCHAR, _value VARCHAR);
-CREATE TABLE pgc.spaces (_oid BIGINT, _name VARCHAR);
+CREATE TABLE pgc.spaces (_oid BIGINT, _name VARCHAR, _create BOOLEAN);
 CREATE TABLE pgc.classes (_oid BIGINT, _name VARCHAR, _space BIGINT, _schema VARCHAR, _columns INTEGER, _bytes BIGINT, _view VARCHAR, _comment VARCHAR,
 	_visible BOOLEAN, _select BOOLEAN, _modify BOOLEAN);
-CREATE TABLE pgc.columns (_class BIGINT, _name VARCHAR, _number INTEGER, _type BIGINT, _modifier INTEGER, _required BOOLEAN, _comment VARCHAR);
+CREATE TABLE pgc.columns (_class BIGINT, _name VARCHAR, _number INTEGER, _type BIGINT, _modifier INTEGER, _required BOOLEAN, _comment VARCHAR,
+	_readable BOOLEAN);
 CREATE TABLE pgc.types AS WITH base(_oid, _name, _shown, _length, _category, _array, _prefix) AS (VALUES
 	(16, 'bool', 'boolean', 1, 'B', 1000, 'bool'), (17, 'bytea', 'bytea', -1, 'U', 1001, 'bytea'), (18, 'char', '"char"', 1, 'Z', 1002, 'char'),
 	(19, 'name', 'name', 64, 'S', 1003, 'name'), (20, 'int8', 'bigint', 8, 'N', 1016, 'int8'), (21, 'int2', 'smallint', 2, 'N', 1005, 'int2'),
@@ -151,11 +152,22 @@ CREATE MACRO pgc.format_type(type, modifier) AS if(type = 1700 AND modifier > 4,
 CREATE MACRO pgc.col_description(id, n) AS (SELECT map(list(_class || '.' || _number), list(_comment)) FROM pgc.columns WHERE _comment <> '')[concat(id, '.', n)];
 CREATE MACRO pgc.obj_description(id, kind := '') AS (SELECT map(list(_oid), list(_comment)) FROM pgc.classes WHERE _comment <> '')[id::BIGINT];
 
--- Rights are those of the connection's user.
-CREATE MACRO pgc._may(t, what) AS if(what ILIKE '%select%', pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _select), pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _modify));
-CREATE MACRO pgc.has_table_privilege(t, what) AS pgc._may(t, what), (who, t, what) AS pgc._may(t, what);
-CREATE MACRO pgc.has_any_column_privilege(t, what) AS pgc._may(t, what), (who, t, what) AS pgc._may(t, what);
-CREATE MACRO pgc.has_schema_privilege(s, what) AS pgc._regnamespace(s) IS NOT NULL, (who, s, what) AS pgc._regnamespace(s) IS NOT NULL;
+-- Privileges. The server knows only those of the connection's user.
+CREATE MACRO pgc._own(who, answer) AS if(who::VARCHAR = (SELECT any_value(_value) FROM pgc.settings WHERE _name = 'session_authorization'), answer,
+	error('this server does not tell the privileges of other users: see SHOW GRANTS'));
+CREATE MACRO pgc._asks(what, names) AS if(what ILIKE '%with grant option%', error('this server does not tell who can grant a privilege: see SHOW GRANTS'),
+	regexp_matches(what::VARCHAR, names, 'i'));
+CREATE MACRO pgc._may_change(t, what) AS pgc._asks(what, 'insert|update|delete|truncate') AND pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _modify);
+CREATE MACRO pgc._may(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _select);
+CREATE MACRO pgc._may_any(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND pgc._regclass(t) IN (SELECT _class FROM pgc.columns WHERE _readable);
+CREATE MACRO pgc._may_column(t, c, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND
+	concat(pgc._regclass(t), '.', c) IN (SELECT unnest([_class || '.' || _name, _class || '.' || _number]) FROM pgc.columns WHERE _readable);
+CREATE MACRO pgc._may_schema(s, what) AS pgc._asks(what, 'usage') AND pgc._regnamespace(s) IS NOT NULL OR
+	pgc._asks(what, 'create') AND coalesce(pgc._regnamespace(s), 0) IN (SELECT _oid FROM pgc.spaces WHERE _create);
+CREATE MACRO pgc.has_table_privilege(t, what) AS pgc._may(t, what), (who, t, what) AS pgc._own(who, pgc._may(t, what));
+CREATE MACRO pgc.has_any_column_privilege(t, what) AS pgc._may_any(t, what), (who, t, what) AS pgc._own(who, pgc._may_any(t, what));
+CREATE MACRO pgc.has_column_privilege(t, c, what) AS pgc._may_column(t, c, what), (who, t, c, what) AS pgc._own(who, pgc._may_column(t, c, what));
+CREATE MACRO pgc.has_schema_privilege(s, what) AS pgc._may_schema(s, what), (who, s, what) AS pgc._own(who, pgc._may_schema(s, what));
 
 -- Functions with one answer. No advisory lock can be taken, so there is none to release.
 CREATE MACRO pgc.pg_advisory_unlock_all() AS '';

@@ -46,9 +46,8 @@ type conn struct {
 	overdue  bool  // the answers to earlier messages may be buffered, and must not wait for a slow statement
 	pending  int   // bytes of rows that were not flushed
 
-	statements  map[string]*statement
-	portals     map[string]*portal
-	differences differences
+	statements map[string]*statement
+	portals    map[string]*portal
 
 	// Send encodes a message at once, so those of every lookup are reused.
 	description pgproto3.RowDescription
@@ -157,6 +156,10 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	c.person, o.Who = o.Person, user+"@"+n.RemoteAddr().String()
 	c.activity.user.Name, c.activity.connected = user, clock.Wall().Now()
 	ctx = s.Audit.Watch(ctx, audit.Actor{Who: user, ID: c.activity.user.ID, From: n.RemoteAddr().String()})
+	var noZone error
+	if s.Zone != nil {
+		o.TimeZone, noZone = s.Zone(ctx, c.token)
+	}
 	err = s.enter(c)
 	if err == nil {
 		defer s.leave(c)
@@ -165,9 +168,13 @@ func (s *Server) serve(ctx context.Context, n net.Conn) error {
 	var warnings []error
 	if err == nil {
 		c.settings = newSettings(c.sql, user, o.Dialect)
-		c.settings.serverOperators, c.differences.reported = s.Operators, map[difference]bool{}
+		c.settings.serverOperators = s.Operators
 		c.catalog.sql, c.batch.c, c.fast.c = c.sql, c, c
-		if warnings, err = c.settings.start(ctx, c.startup); err != nil {
+		warnings, err = c.settings.start(ctx, c.startup)
+		if err == nil && noZone != nil && c.settings.initial["timezone"] == "" {
+			err = faultf("55000", "%v, or connect with options='-c TimeZone=ZONE'", noZone)
+		}
+		if err != nil {
 			err = errors.Join(err, c.sql.Close())
 		}
 	}
@@ -260,8 +267,7 @@ func (c *conn) take(ctx context.Context, m pgproto3.FrontendMessage) {
 	case isSync:
 		c.skip = false
 		c.idle(ctx)
-	case c.skip:
-		c.batch.skipped(m)
+	case c.skip: // after an error, everything up to Sync is ignored
 	case isQuery:
 		c.try(func() error { return c.query(ctx, query.String) })
 		c.idle(ctx)

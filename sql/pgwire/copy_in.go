@@ -120,6 +120,9 @@ func (r *copyReader) read(ctx context.Context, cols []sql.Column, add func(...dr
 // value converts a field for a sql.RowReader. A list may be JSON or one of PostgreSQL's arrays.
 func (r *copyReader) value(of string, field []byte) (driver.Value, error) {
 	oid := oidOf(of)
+	if oid == pgtype.UUIDOID && (!r.binary || len(field) != 16) { // the column is described as text, and may be sent so
+		oid = pgtype.TextOID
+	}
 	if strings.HasSuffix(of, "]") && len(field) > 0 && r.binary && field[0] == 0 {
 		if oid = listOID(of); oid == 0 {
 			return nil, fmt.Errorf("a value of type %s must be sent as JSON", of)

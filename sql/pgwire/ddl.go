@@ -15,12 +15,8 @@ var deltaTypes = map[string]string{
 	"float": "double",
 }
 
-const uuidIsText = "a uuid column is a string, which keeps each value as it is spelled: " +
-	"write and look up values in lower case with hyphens, as str(value) gives them in Python, also in COPY"
-
 // withDeltaTypes replaces PostgreSQL's names of types in the columns that a CREATE TABLE or ALTER TABLE defines.
-func (c *conn) withDeltaTypes(r request) string {
-	text := r.text
+func withDeltaTypes(text string) string {
 	if verb := syntax.Verb(text); verb != "CREATE" && verb != "ALTER" {
 		return text
 	}
@@ -38,18 +34,19 @@ func (c *conn) withDeltaTypes(r request) string {
 		return text
 	}
 	var b strings.Builder
+	var column *syntax.Type
 	end := 0
 	syntax.Walk(statement, func(n syntax.Node) bool {
 		switch n := n.(type) {
 		case *syntax.Query, syntax.Expr:
 			return false
+		case *syntax.ColumnDef:
+			column = n.Type
 		case *syntax.Type:
-			if name := deltaType(n); name != "" && n.From >= end {
+			known := n == column && n.Name == "uuid" // the session has such columns, but no such elements
+			if name := deltaType(n); name != "" && n.From >= end && !known {
 				b.WriteString(plain[end:n.From] + name)
 				end = n.To
-				if n.Name == "uuid" && !r.dry {
-					c.warn(uuidIsText)
-				}
 			}
 		}
 		return true

@@ -1,15 +1,15 @@
 package pgwire
 
-import (
-	"math"
+import "github.com/jackc/pgx/v5/pgproto3"
 
-	"github.com/jackc/pgx/v5/pgproto3"
-)
+// Until the connection or the server has chosen a meaning for the operators, a query gets PostgreSQL's, which its
+// client expects. A write may also come from a script for weir sql, which expects DuckDB's, and wrong rows would last.
+// So a write runs only if the meaning makes no difference to its rows.
 
 const postgresOperators = "postgresql"
 
-// Operators are the values of the setting operators. The first is the default.
-var Operators = []string{"duckdb", postgresOperators}
+// Operators are the values of the setting operators.
+var Operators = []string{postgresOperators, "duckdb"}
 
 // A difference says how an operator of DuckDB's differs from PostgreSQL's.
 type difference string
@@ -17,8 +17,6 @@ type difference string
 const (
 	integerDivision difference = "/ of integers keeps the fraction, where PostgreSQL drops it"
 	decimalDivision difference = "/ of decimals gives a double, where PostgreSQL gives a decimal"
-	zeroDivisor     difference = "division by zero gives Infinity or NaN, where PostgreSQL fails"
-	undefinedPower  difference = "an undefined power gives Infinity or NaN, where PostgreSQL fails"
 	realOperand     difference = "a number beside a real is rounded to 32 bits, where PostgreSQL widens both"
 	quotedDecimal   difference = "a quoted number is rounded to the scale of a decimal, where PostgreSQL compares exactly"
 	longShift       difference = ">> beyond the width of an integer gives 0, where PostgreSQL wraps the count around"
@@ -34,64 +32,20 @@ const (
 	zoneSign        difference = "AT TIME ZONE 'UTC+3' is east of Greenwich, where in PostgreSQL it is west"
 )
 
-// maxWarningProbes bounds the types that are looked up in one statement only to decide on warnings.
-const maxWarningProbes = 8
-
-// differences is what a connection knows of the operators that it has used with DuckDB's meaning.
-type differences struct {
-	reported  map[difference]bool
-	suspected []difference // are reported if the statement returns Infinity or NaN
-
-	roundingCasts map[string]bool // the texts of the casts to numeric that have got a warning
-}
-
 func (c *conn) warn(text string) {
 	c.Send(&pgproto3.NoticeResponse{Severity: "WARNING", SeverityUnlocalized: "WARNING", Code: "01000", Message: text})
 }
 
-// report warns of a difference, once.
-func (c *conn) report(d difference) {
-	if !c.differences.reported[d] {
-		c.differences.reported[d] = true
-		c.warn(string(d) + ": SET operators = postgresql gives PostgreSQL's result, " +
-			"and SET operators = duckdb keeps this one without a warning")
-	}
+// errUnchosen has the SQLSTATE object_not_in_prerequisite_state.
+func errUnchosen(why string) error {
+	return faultf("55000", "%s: choose with SET operators = postgresql or SET operators = duckdb, "+
+		"or start the server with --operators", why)
 }
 
-// confirm reports the suspected differences if a value of the result shows them.
-func (c *conn) confirm(value any) {
-	x, _ := value.(float64)
-	if single, ok := value.(float32); ok {
-		x = float64(single)
-	}
-	if math.IsInf(x, 0) || math.IsNaN(x) {
-		for _, d := range c.differences.suspected {
-			c.report(d)
-		}
-	}
-}
-
-// warns reports whether the statement may get warnings: it runs, and nobody has chosen a meaning.
-func (w *exprRewriter) warns() bool { return !w.dry && w.c.settings.operators() == "" }
-
-// examines reports whether a difference is worth looking up types for.
-func (w *exprRewriter) examines(d difference) bool {
-	return w.postgres || !w.c.differences.reported[d] && w.probes < maxWarningProbes
-}
-
-// adopts reports whether to rewrite an operator. Otherwise it warns, if the statement is affected.
+// adopts reports whether to give an operator PostgreSQL's meaning. It refuses an undecided write that is affected.
 func (w *exprRewriter) adopts(d difference, affected bool) bool {
-	if !w.postgres && affected {
-		w.c.report(d)
+	if w.undecided && affected && w.err == nil {
+		w.err = errUnchosen("the rows of this statement depend on the meaning of its operators, because in DuckDB " + string(d))
 	}
 	return w.postgres
-}
-
-// suspect is for an operator that may give Infinity or NaN. Where the client gets its values, they decide.
-func (w *exprRewriter) suspect(d difference) {
-	if w.returned {
-		w.c.differences.suspected = append(w.c.differences.suspected, d)
-	} else {
-		w.c.report(d)
-	}
 }

@@ -23,9 +23,6 @@ func (c *conn) query(ctx context.Context, text string) error {
 	}
 	if len(all) > 1 {
 		c.batch.several = true
-		for _, span := range all {
-			c.batch.look(span.Of(text))
-		}
 	}
 	for len(all) > 0 {
 		st := c.newStatement(all[0].Of(text))

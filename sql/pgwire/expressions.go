@@ -10,7 +10,7 @@ import (
 )
 
 // An exprRewriter gives the casts of a statement in DuckDB's dialect PostgreSQL's meaning. It does the same for the
-// operators if the connection asks for that, and otherwise warns of those that differ.
+// operators unless the connection has chosen DuckDB's. differences.go has the rule for writes.
 //
 // It walks the syntax tree, operands first, and edits the tokens. What it writes is plain SQL of DuckDB's, so a view
 // can store it.
@@ -22,11 +22,12 @@ type exprRewriter struct {
 	scope *scope
 	err   error
 
-	postgres bool                   // operators get PostgreSQL's meaning
-	wide     bool                   // rewrites may make decimals with numericScale places
-	returned bool                   // the node is within the select list of a statement with a result
-	probes   int                    // how often the session was asked for a type
-	types    map[syntax.Expr]string // as far as they were needed
+	postgres  bool                   // operators get PostgreSQL's meaning
+	undecided bool                   // the statement writes, and nobody has chosen a meaning
+	stored    bool                   // it defines a view, whose rows are not known yet
+	written   *syntax.Query          // whose rows it writes, or nil
+	wide      bool                   // rewrites may make decimals with numericScale places
+	types     map[syntax.Expr]string // as far as they were needed
 }
 
 // withPostgresExpressions returns the text of a request with its expressions rewritten.
@@ -35,13 +36,27 @@ func (c *conn) withPostgresExpressions(ctx context.Context, r request) (string, 
 	if w.insertsConstants() {
 		return r.text, nil
 	}
-	w.postgres, w.types = c.settings.operators() == postgresOperators, map[syntax.Expr]string{}
+	chosen := c.settings.operators()
+	w.postgres, w.types = chosen == postgresOperators || chosen == "" && !w.writes(), map[syntax.Expr]string{}
+	w.undecided = chosen == "" && !w.postgres && !r.dry
 	w.wide = w.postgres
 	for i := range w.toks {
 		w.wide = w.wide || w.castsTo(i, "numeric", "decimal")
 	}
 	w.statement(0)
 	return w.String(), w.err
+}
+
+// writes reports whether a statement stores rows or a query, also in a temporary table, or within EXPLAIN ANALYZE.
+func (w *exprRewriter) writes() bool {
+	for i := range w.toks {
+		startsStatement := i == 0 || w.is(i-1, ")", "analyze", "analyse")
+		if startsStatement && w.is(i, "insert", "update", "delete", "merge", "create", "replace", "alter") &&
+			!w.is(i+1, "(") { // SELECT * EXCLUDE (a) REPLACE (..)
+			return true
+		}
+	}
+	return false
 }
 
 // insertsConstants recognizes the statements of a load, which are long or many, without parsing them.
@@ -66,6 +81,14 @@ func (w *exprRewriter) statement(first int) {
 	}
 	statement, _ := syntax.Parse(string(text), syntax.DuckDB) // the session reports the error
 	switch n := statement.(type) {
+	case *syntax.CreateView, *syntax.AlterView:
+		w.stored = true
+	case *syntax.Insert:
+		w.written = n.Query
+	case *syntax.Query:
+		w.written = n
+	}
+	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Insert, *syntax.Update, *syntax.Delete, *syntax.Merge, *syntax.Explain:
 		w.visit(n, nil)
 	case *syntax.Raw:
@@ -75,6 +98,7 @@ func (w *exprRewriter) statement(first int) {
 	case *syntax.CreateTable, *syntax.CreateView, *syntax.AlterView, *syntax.Describe:
 		for _, child := range children(n) {
 			if q, ok := child.(*syntax.Query); ok {
+				w.written = q
 				w.visit(q, n)
 			}
 		}
@@ -98,8 +122,8 @@ func children(parent syntax.Node) (all []syntax.Node) {
 
 // visit rewrites a node. Its WITH and FROM come first, because the types of the other parts depend on them.
 func (w *exprRewriter) visit(n, parent syntax.Node) {
-	outer, returned := w.scope, w.returned
-	defer func() { w.scope, w.returned = outer, returned }()
+	outer := w.scope
+	defer func() { w.scope = outer }()
 	var rest []syntax.Node
 	around := outer
 	for _, child := range children(n) {
@@ -117,7 +141,6 @@ func (w *exprRewriter) visit(n, parent syntax.Node) {
 	w.scope = around
 	w.enter(n)
 	if item, ok := n.(*syntax.SelectItem); ok {
-		w.returned = w.is(0, "select", "with")
 		defer w.keepName(item, w.sql(item.X))
 	}
 	for _, child := range rest {
@@ -128,8 +151,8 @@ func (w *exprRewriter) visit(n, parent syntax.Node) {
 	}
 	w.array(n, parent)
 	w.number(n, parent)
-	if w.postgres || w.warns() {
-		w.operator(n)
+	if w.postgres || w.undecided {
+		w.operator(n, parent)
 	}
 }
 

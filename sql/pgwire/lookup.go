@@ -191,7 +191,6 @@ func (f *fastPath) execute(ctx context.Context, p *portal, limit int64) (done bo
 	}
 	catalog.Observe(ctx, catalog.Event{Action: "read", On: plan.table})
 	c.activity.lookups.Add(1)
-	c.differences.suspected = nil
 	out := &f.out
 	*out = answer{c: c, of: st, formats: p.formats}
 	p.rows = &sql.Cursor{Cols: plan.Columns}

@@ -74,8 +74,8 @@ func (w *exprRewriter) unparsedCasts(n *syntax.Raw) {
 			w.out[i] = "DOUBLE"
 		}
 		if w.castsTo(i, "numeric", "decimal") && !w.dry {
-			w.c.warn("the server cannot analyze this statement, so a cast to numeric rounds to three decimal places: " +
-				"name a scale, as in numeric(38,10)")
+			w.err = faultf("0A000", "the server cannot analyze this statement, so a cast to numeric would round to three "+
+				"decimal places: name a scale, as in numeric(38,10)")
 		}
 	}
 }
@@ -95,8 +95,8 @@ func (w *exprRewriter) numericConstant(cast syntax.Expr, parent syntax.Node, tex
 	if op, ok := parent.(*syntax.Binary); ok && op.Op != "/" && op.Op != "||" && scale > maxDigits-duckWhole {
 		scale = numericScale
 		if !w.dry {
-			w.c.warn(fmt.Sprintf("%s is rounded to %d decimal places, so that %s has room for its other operand: "+
-				"name a scale to keep more, as in numeric(38,30)", text, scale, op.Op))
+			w.err = faultf("22003", "%s has too many decimal places to leave %s room for its other operand: "+
+				"name a scale, as in numeric(38,%d)", text, op.Op, scale)
 		}
 	}
 	w.set(cast, "CAST(%s AS %s)", quote(text), roomFor(whole, scale))
@@ -104,41 +104,26 @@ func (w *exprRewriter) numericConstant(cast syntax.Expr, parent syntax.Node, tex
 	return true
 }
 
-// wideReader returns a lambda that reads a text as a wideNumeric. For TRY_CAST it gives null if that would round it.
+// wideReader returns a lambda that reads a text as a wideNumeric. It fails where that would round the number, or gives
+// null for TRY_CAST. A view must not begin to fail with some later row, so there the cast is refused at once.
 func (w *exprRewriter) wideReader(cast syntax.Node, try bool) string {
+	text := fmt.Sprintf("%.100s", cast.Pos().Of(w.src))
+	const cure = ": name a scale, as in numeric(38,18) or numeric(18,3)"
 	read := "CAST(v AS " + wideNumeric + ")"
-	if !try {
-		w.warnOfRounding(cast)
-		return "lambda v: " + read
-	}
-	read = "TRY_" + read
-	rounds := `CASE WHEN contains(lower(v), 'e') THEN TRY_CAST(v AS DOUBLE) <> ` + read + `::VARCHAR::DOUBLE ` +
+	rounds := `CASE WHEN contains(lower(v), 'e') THEN TRY_CAST(v AS DOUBLE) <> TRY_` + read + `::VARCHAR::DOUBLE ` +
 		`ELSE regexp_matches(v, '\.\d{18}\d*[1-9]') END`
-	return "lambda v: CASE WHEN " + rounds + " THEN NULL ELSE " + read + " END"
+	switch {
+	case try:
+		return "lambda v: CASE WHEN " + rounds + " THEN NULL ELSE TRY_" + read + " END"
+	case w.stored && !w.dry:
+		w.err = faultf("22003", "in a view, %s may get a value with more than 18 decimal places%s", text, cure)
+	}
+	failure := quote(tooManyPlaces + " in " + text + cure)
+	return "lambda v: CASE WHEN " + rounds + " THEN error(" + failure + ") ELSE " + read + " END"
 }
 
-// warnOfRounding names a cast whose operand may have more places than a wideNumeric, once for each connection. Only
-// the rows could tell whether it has, and DuckDB cannot warn while it computes them.
-func (w *exprRewriter) warnOfRounding(cast syntax.Node) {
-	text := w.src[cast.Pos().From:cast.Pos().To]
-	reported := w.c.differences.roundingCasts
-	if w.dry || reported[text] {
-		return
-	}
-	if reported == nil || len(reported) >= maxRoundingCasts {
-		reported = map[string]bool{}
-		w.c.differences.roundingCasts = reported
-	}
-	reported[text] = true
-	w.c.warn(fmt.Sprintf("%.100s is rounded to %d decimal places, where PostgreSQL keeps all and releases up to "+
-		"0.3.0 kept %d: name a scale, as in numeric(38,18) or numeric(18,3)", text, numericScale, duckScale))
-}
-
-// maxRoundingCasts bounds the casts that a connection remembers having warned of.
-const maxRoundingCasts = 256
-
-// tooManyDigits is in the error of a view that release 5b1f82e5 has stored with such a cast.
-const tooManyDigits = "numeric keeps 18 decimal places here"
+// tooManyPlaces begins the error of such a cast.
+const tooManyPlaces = "a value has more than 18 decimal places"
 
 func (w *exprRewriter) numericCast(n *syntax.Cast, parent syntax.Node) {
 	text, constant := w.constant(n.X)
@@ -149,7 +134,7 @@ func (w *exprRewriter) numericCast(n *syntax.Cast, parent syntax.Node) {
 	if n.Try || slices.ContainsFunc(w.selected().GroupBy, isKey) {
 		parent = nil // a key must be written alike wherever it appears
 	}
-	if op, ok := parent.(*syntax.Binary); ok && op.Op == "/" && !w.postgres {
+	if op, ok := parent.(*syntax.Binary); ok && op.Op == "/" && !w.postgres && !w.undecided {
 		w.set(n, "CAST(%s AS DOUBLE)", n.X) // as the division would do next
 		w.types[n] = "DOUBLE"
 		return

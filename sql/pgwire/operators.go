@@ -1,6 +1,7 @@
 package pgwire
 
 import (
+	"cmp"
 	"math"
 	"regexp"
 	"slices"
@@ -12,15 +13,16 @@ import (
 
 var comparisons = []string{"=", "<>", "<", "<=", ">", ">="}
 
-// operator gives a node PostgreSQL's meaning, or warns that it has another.
-func (w *exprRewriter) operator(n syntax.Node) {
+// operator gives a node PostgreSQL's meaning, or refuses an undecided write whose rows depend on that.
+func (w *exprRewriter) operator(n, parent syntax.Node) {
 	switch n := n.(type) {
 	case *syntax.Binary:
 		w.binary(n)
 	case *syntax.Like:
 		w.like(n)
 	case *syntax.Order:
-		if n.Direction == "DESC" && n.Nulls == "" && w.adoptsForNulls(descendingNulls, w.keyOf(n.X)) {
+		if n.Direction == "DESC" && n.Nulls == "" && (w.postgres || !w.onlySorts(parent)) &&
+			w.adoptsForNulls(descendingNulls, w.keyOf(n.X)) {
 			w.appendTo(n, " NULLS FIRST")
 		}
 	case *syntax.Is:
@@ -41,15 +43,38 @@ func (w *exprRewriter) operator(n syntax.Node) {
 			w.convert(x, w.resultType(x))
 		}
 	case *syntax.Raw:
-		if w.postgres && n.Err != nil {
-			w.err = faultf("42601", "%v; syntax that only DuckDB has needs SET operators = duckdb", n.Err.In(w.src))
-		}
+		w.unparsed(n)
+	}
+}
+
+// onlySorts reports whether the ORDER BY of a node has no say in which rows are written.
+func (w *exprRewriter) onlySorts(n syntax.Node) bool {
+	q, ok := n.(*syntax.Query)
+	return ok && q == w.written && q.Limit == nil && q.Offset == nil && w.selected().DistinctOn == nil
+}
+
+// differingOperators are the tokens that begin an operator with two meanings.
+var differingOperators = []string{
+	"/", "^", ">>", "~", "!~", "~~", "!~~", "~~*", "!~~*", "@>", "<@", "desc", "like", "ilike", "similar", "zone",
+}
+
+// unparsed refuses text that only DuckDB parses, if that may need PostgreSQL's meaning, which it cannot be given.
+func (w *exprRewriter) unparsed(n *syntax.Raw) {
+	differs := w.c.settings.operators() == postgresOperators && n.Err != nil
+	for i, last := w.tokens(n); i <= last; i++ {
+		differs = differs || i > 0 && w.is(i, differingOperators...)
+	}
+	switch {
+	case differs && n.Err != nil:
+		w.err = faultf("42601", "%v; syntax that only DuckDB has needs SET operators = duckdb", n.Err.In(w.src))
+	case differs:
+		w.err = faultf("42601", "syntax that only DuckDB has needs SET operators = duckdb")
 	}
 }
 
 // adoptsForNulls is adopts for a difference that shows if one of some values is null.
 func (w *exprRewriter) adoptsForNulls(d difference, values ...syntax.Expr) bool {
-	return w.postgres || w.adopts(d, !w.c.differences.reported[d] && slices.ContainsFunc(values, w.mayBeNull))
+	return w.postgres || w.adopts(d, slices.ContainsFunc(values, w.mayBeNull))
 }
 
 func (w *exprRewriter) binary(n *syntax.Binary) {
@@ -94,7 +119,7 @@ func (w *exprRewriter) unquoteDecimals(x syntax.Expr, others ...syntax.Expr) {
 			continue
 		}
 		_, places := mostDigits([]*string{&s.Value})
-		if places == 0 || !w.examines(quotedDecimal) {
+		if places == 0 {
 			continue
 		}
 		if _, scale, exact := digitsOf(w.typeOf(x)); exact && places > scale && w.adopts(quotedDecimal, true) {
@@ -132,7 +157,7 @@ func (w *exprRewriter) constantNumber(x syntax.Expr) (float64, bool) {
 // divide rewrites a / b. DuckDB's // truncates only integers, and fails for zero, so it also serves unknown types.
 func (w *exprRewriter) divide(n *syntax.Binary) {
 	if !w.postgres {
-		w.warnOfDivision(n)
+		w.divideUndecided(n)
 		return
 	}
 	w.widenReal(n.Left, n.Right)
@@ -148,43 +173,32 @@ func (w *exprRewriter) divide(n *syntax.Binary) {
 	}
 }
 
-func (w *exprRewriter) warnOfDivision(n *syntax.Binary) {
+// divideUndecided lets a division pass if both meanings give the same quotient, or if PostgreSQL's fails.
+func (w *exprRewriter) divideUndecided(n *syntax.Binary) {
 	dividend, knownDividend := w.constantNumber(n.Left)
 	divisor, knownDivisor := w.constantNumber(n.Right)
+	if knownDivisor && (divisor == 1 || knownDividend && math.Mod(dividend, divisor) == 0) {
+		return
+	}
+	w.widenReal(n.Left, n.Right)
+	a, b := cmp.Or(w.resultType(n.Left), w.typeOf(n.Left)), cmp.Or(w.resultType(n.Right), w.typeOf(n.Right))
 	switch {
-	case knownDivisor && divisor == 0:
-		w.c.report(zeroDivisor)
-		return
-	case knownDivisor && (divisor == 1 || knownDividend && math.Mod(dividend, divisor) == 0):
-		return
-	case !knownDivisor && callOf(n.Right, "nullif") == nil:
-		w.suspect(zeroDivisor)
+	case a == "INTERVAL":
+	case isFloat(w.typeOf(n.Left)) || isFloat(w.typeOf(n.Right)):
+		w.set(n, "%s // %s", n.Left, n.Right)
+	case isFloat(a) || isFloat(b): // an integer only in DuckDB, whose / makes it a double too
+		w.set(n, "CAST(%s AS DOUBLE) // %s", n.Left, n.Right)
+	default:
+		w.adopts(integerDivision, isInteger(a) && isInteger(b))
+		w.adopts(decimalDivision, true)
 	}
-	if isFloat(w.evidentType(n.Right)) || !w.examines(integerDivision) && !w.examines(decimalDivision) {
-		return
-	}
-	d := integerDivision
-	for _, x := range []syntax.Expr{n.Left, n.Right} {
-		of := w.resultType(x)
-		if of == "" {
-			of = w.typeOf(x)
-		}
-		if _, _, exact := digitsOf(of); !exact {
-			return
-		}
-		if !isInteger(of) {
-			d = decimalDivision
-		}
-	}
-	w.c.report(d)
 }
 
-// widenReal makes a double of a real that meets an integer or a decimal. To spare most statements the look-up of
-// types, a warning needs a constant that a real cannot hold.
+// widenReal makes a double of a real that meets an integer or a decimal.
 func (w *exprRewriter) widenReal(a, b syntax.Expr) {
 	for _, pair := range [][2]syntax.Expr{{a, b}, {b, a}} {
 		x, other := pair[0], pair[1]
-		if !w.postgres && !w.roundsAsReal(other) || !w.examines(realOperand) || w.typeOf(x) != "FLOAT" {
+		if w.typeOf(x) != "FLOAT" {
 			continue
 		}
 		if _, _, exact := digitsOf(w.typeOf(other)); exact && w.adopts(realOperand, true) {
@@ -224,24 +238,22 @@ func (w *exprRewriter) power(n *syntax.Binary) {
 	exponent, knownExponent := w.constantNumber(n.Right)
 	switch {
 	case knownBase && base > 0, knownExponent && exponent >= 0 && exponent == math.Trunc(exponent):
-	case w.postgres:
+	default: // the meanings differ only where PostgreSQL fails, so an undecided write gets this too
 		w.set(n, "invoke(lambda a, b: CASE WHEN isfinite(a) AND isfinite(b) AND NOT isfinite(a ^ b) THEN error(%s) "+
 			"ELSE a ^ b END, CAST(%s AS DOUBLE), CAST(%s AS DOUBLE))", quote(undefinedPowerError), n.Left, n.Right)
-	default:
-		w.suspect(undefinedPower)
 	}
 }
 
 func (w *exprRewriter) shift(n *syntax.Binary) {
 	count, known := w.constantNumber(n.Right)
-	if known && count >= 0 && count < 32 || !w.examines(longShift) || !isInteger(w.typeOf(n.Left)) {
+	if known && count >= 0 && count < 32 || !isInteger(w.typeOf(n.Left)) {
 		return
 	}
 	of, most := w.typeOf(n.Left), 31
 	if of == "BIGINT" {
 		most = 63
 	}
-	if w.adopts(longShift, known && (count < 0 || int(count) > most)) {
+	if w.adopts(longShift, !known || count < 0 || int(count) > most) {
 		w.set(n, "CAST(CAST(%s AS BIGINT) >> ((%s) & %d) AS %s)", n.Left, n.Right, most, of)
 	}
 }

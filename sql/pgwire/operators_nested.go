@@ -95,7 +95,7 @@ func (w *exprRewriter) concatenate(n *syntax.Binary) {
 	if w.isNull(typed) {
 		typed = n.Right
 	}
-	if w.evidentType(n) == "VARCHAR" || !w.examines(nullArrayJoined) || !isList(w.typeOf(typed)) {
+	if w.evidentType(n) == "VARCHAR" || !isList(w.typeOf(typed)) {
 		return
 	}
 	if w.adoptsForNulls(nullArrayJoined, n.Left, n.Right) {
@@ -108,7 +108,7 @@ func (w *exprRewriter) contains(n *syntax.Binary, part syntax.Expr) {
 		return
 	}
 	list, ok := part.(*syntax.List)
-	if w.postgres || ok && w.adoptsForNulls(nullContained, list.Items...) {
+	if !ok && w.adopts(nullContained, true) || ok && w.adoptsForNulls(nullContained, list.Items...) {
 		w.set(n, "CASE %[1]s WHEN true THEN list_count(%[2]s) = len(%[2]s) WHEN false THEN false END", n, part)
 	}
 }
@@ -117,7 +117,7 @@ func (w *exprRewriter) contains(n *syntax.Binary, part syntax.Expr) {
 func (w *exprRewriter) subscripts(array syntax.Expr, all ...syntax.Expr) {
 	for _, x := range all {
 		at, known := w.constantNumber(x)
-		if x == nil || known && at >= 0 || !known && !w.postgres || !w.examines(negativeIndex) {
+		if x == nil || known && at >= 0 {
 			continue
 		}
 		if isList(w.typeOf(array)) && w.adopts(negativeIndex, true) {

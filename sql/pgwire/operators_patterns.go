@@ -27,7 +27,8 @@ func (w *exprRewriter) escape(pattern syntax.Expr) bool {
 	syntax.Walk(pattern, func(n syntax.Node) bool {
 		x, _ := n.(syntax.Expr)
 		text, _ := w.constant(x)
-		escapes = escapes || strings.Contains(text, `\`)
+		_, isColumn := n.(*syntax.Column) // whose values may have backslashes
+		escapes = escapes || isColumn || strings.Contains(text, `\`)
 		return true
 	})
 	if _, constant := w.constant(pattern); (escapes || !constant) && w.adopts(likeEscape, escapes) {
@@ -41,7 +42,7 @@ func (w *exprRewriter) escape(pattern syntax.Expr) bool {
 func (w *exprRewriter) match(n *syntax.Binary) {
 	pattern, constant := w.constant(n.Right)
 	switch translated := re2(pattern); {
-	case !constant && w.postgres:
+	case !constant && w.adopts(regexpSyntax, !w.isNull(n.Right)):
 		w.set(n.Right, "'(?s)' || (%s)", n.Right)
 	case constant && translated != pattern && w.adopts(regexpSyntax, w.matchDiffers(n.Left, pattern, translated)):
 		w.set(n.Right, "%s", quote(translated))

@@ -48,7 +48,6 @@ func (c *conn) translatedOnce(ctx context.Context, r request, use func(request) 
 	if err := c.engine.admit(ctx, c.engine.laneOf(r)); err != nil {
 		return err
 	}
-	c.differences.suspected = nil
 	finish := func() (err error) {
 		if r.grammar == syntax.DuckDB && !r.catalog && !r.native {
 			if r.text, err = c.withPostgresExpressions(ctx, r); err != nil {
@@ -87,7 +86,7 @@ func (c *conn) translatedOnce(ctx context.Context, r request, use func(request) 
 		}()
 	}
 	if r.grammar == syntax.DuckDB {
-		r.text = c.withDeltaTypes(r)
+		r.text = withDeltaTypes(r.text)
 	}
 	return finish()
 }

@@ -76,7 +76,6 @@ func (w *exprRewriter) selected() *syntax.Select {
 //
 //	a in (SELECT .. FROM u) within FROM t  =>  SELECT q.* FROM t, LATERAL (SELECT a FROM u WHERE false) q WHERE false
 func (w *exprRewriter) describe(value string) sql.Column {
-	w.probes++
 	s, from := w.scope, ""
 	if s != nil && s.from != "" {
 		s, from = s.outer, " FROM "+s.from+" WHERE false"
@@ -205,7 +204,7 @@ func (w *exprRewriter) mayBeNull(x syntax.Expr) bool {
 		return !slices.Contains([]string{"count", "row_number", "rank", "dense_rank"}, strings.ToLower(x.Name.String()))
 	case *syntax.Column:
 		table := w.onlyTable()
-		return table == nil || w.c.sql.MayHaveNulls(w.ctx, table, x.Name[len(x.Name)-1].Name)
+		return table == nil || w.stored || w.c.sql.MayHaveNulls(w.ctx, table, x.Name[len(x.Name)-1].Name)
 	}
 	return true
 }

@@ -48,7 +48,7 @@ const (
 type Server struct {
 	SQL         sql.Options // of each session, which keeps to the lake
 	Connections int         // at a time; DefaultConnections
-	Operators   string      // one of Operators, for connections that set none; DuckDB's, with warnings
+	Operators   string      // one of Operators, for connections that set none; "": see differences.go
 	Log         *slog.Logger
 	// Who returns who says a token, which clients then have as their password; nil: nobody is asked.
 	Who func(ctx context.Context, token string) (catalog.Person, error)
@@ -57,6 +57,9 @@ type Server struct {
 	// Sinks lists where jobs write tables, for the client with a token, or ""; nil: no cluster is known.
 	Sinks func(ctx context.Context, token string) []catalog.Sink
 	TLS   *tls.Config // nil: connections are not encrypted
+	// Zone returns the time zone for the client with a token, or "", in place of that of SQL. After an error, only a
+	// client that names its own can connect. It may be nil.
+	Zone func(ctx context.Context, token string) (string, error)
 	// Queries is how many statements read or write tables at a time, while others queue; Connections if that is
 	// set, and otherwise DefaultQueries.
 	Queries int
@@ -166,7 +169,9 @@ var duckCodes = map[duckdb.ErrorType]string{
 }
 
 // inputCodes are those for the errors that DuckDB calls invalid input, by a part of their messages.
-var inputCodes = map[string]string{"Division by zero": "22012", tooManyDigits: "22003", undefinedPowerError: "2201F"}
+var inputCodes = map[string]string{
+	"Division by zero": "22012", tooManyPlaces: "22003", undefinedPowerError: "2201F", "this server does not tell": "0A000",
+}
 
 func codeOf(err error) string {
 	if c, ok := errors.AsType[coded](err); ok {

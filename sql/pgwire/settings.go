@@ -137,6 +137,8 @@ func (s *settings) get(name string) (value string, ok bool) {
 		return s.dialect(), true
 	case "operators":
 		return cmp.Or(s.operators(), Operators[0]), true
+	case "operators_chosen": // for clients that choose only if the server has not
+		return map[bool]string{true: "on", false: "off"}[s.operators() != ""], true
 	case "timezone":
 		return s.sql.TimeZone().String(), true
 	case "session_authorization":
@@ -384,12 +386,14 @@ func (s *settings) start(ctx context.Context, parameters map[string]string) (war
 			given[folded(name)] = value
 		}
 	}
-	zone := cmp.Or(given["timezone"], s.serverZone)
+	zone := cmp.Or(parameters["TimeZone"], s.serverZone) // as JDBC spells it; libpq sends timezone only for PGTZ
 	if zone != s.serverZone && (s.serverZone != "UTC" || !utc.MatchString(strings.ToLower(zone))) {
 		warnings = append(warnings,
 			fmt.Errorf("the time zone is %s, not the client's %s: SET TIME ZONE '%[2]s' changes it", s.serverZone, zone))
 	}
-	delete(given, "timezone")
+	if given["timezone"] = parameters["timezone"]; given["timezone"] == "" {
+		delete(given, "timezone")
+	}
 	for _, m := range commandOption.FindAllStringSubmatch(parameters["options"], -1) {
 		given[folded(strings.ReplaceAll(m[1], "-", "_"))] = strings.ReplaceAll(m[2], `\ `, " ")
 	}

@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/catalog"
 )
 
@@ -22,15 +23,20 @@ func (c *Cluster) Sinks(cmd *cobra.Command) func(ctx context.Context, token stri
 	}
 }
 
-func (c *Cluster) sinks(ctx context.Context, token string) (sinks []catalog.Sink, err error) {
+// asUser returns a client that sends a token or, for "", the credential of the user who runs the command.
+func (c *Cluster) asUser(token string) (_ *api.Client, err error) {
 	if token == "" {
 		if token, err = c.target.Credential(); err != nil {
 			return nil, err
 		}
 	}
 	c.mu.Lock()
-	client, err := c.as(token)
-	c.mu.Unlock()
+	defer c.mu.Unlock()
+	return c.as(token)
+}
+
+func (c *Cluster) sinks(ctx context.Context, token string) (sinks []catalog.Sink, err error) {
+	client, err := c.asUser(token)
 	if err != nil {
 		return nil, err
 	}

@@ -124,7 +124,7 @@ def check_cases(url: str) -> None:
 
 
 def main(port: int, seed: int = 1, queries: int = 400) -> int:
-    urls = [f"postgres://me@127.0.0.1:{port}/lake?options=-coperators%3Dpostgresql", os.environ["WEIR_POSTGRES"]]
+    urls = [f"postgres://me@127.0.0.1:{port}/lake", os.environ["WEIR_POSTGRES"]]
     check_cases(urls[1])
     generator, different, failing = Generator(seed), 0, 0
     for driver in ("psycopg", "psycopg2"):

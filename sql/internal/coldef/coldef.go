@@ -20,6 +20,7 @@ const (
 	DefaultKey   = "CURRENT_DEFAULT"
 	GeneratedKey = "delta.generationExpression"
 	identityKey  = "delta.identity.start"
+	typeKey      = "weir.type" // a declared type that Delta lacks
 )
 
 // DefaultsFeature is the table feature that column defaults need.
@@ -35,6 +36,23 @@ func IsComputed(c deltalake.Field) bool {
 
 // HasDefault reports whether a column has a default.
 func HasDefault(c deltalake.Field) bool { return c.Metadata[DefaultKey] != nil }
+
+// AsUUID returns a string column that was declared as uuid.
+func AsUUID(c deltalake.Field) deltalake.Field { return WithMetadata(c, typeKey, "uuid") }
+
+// IsUUID reports whether a column comes from AsUUID.
+func IsUUID(c deltalake.Field) bool {
+	return c.Metadata[typeKey] != nil && Metadata(c, typeKey) == "uuid"
+}
+
+// Normalized returns DuckDB's SQL for a value as a column stores it. A uuid has many spellings, and is stored in the
+// one that it is usually looked up by: in lower case, with hyphens.
+func Normalized(c deltalake.Field, value string) string {
+	if !IsUUID(c) {
+		return value
+	}
+	return "CAST(CAST(" + value + " AS UUID) AS VARCHAR)"
+}
 
 // Metadata returns a text of a column's metadata.
 func Metadata(f deltalake.Field, key string) (text string) {

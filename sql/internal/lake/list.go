@@ -208,6 +208,9 @@ type TableColumn struct {
 	Name, Type string
 	Null       bool
 	Comment    string
+
+	Securable catalog.Object // the column as grants name it
+	MaySelect bool           // the right of the session's user
 }
 
 // Head reads the columns of a table or view and little else.

@@ -64,9 +64,16 @@ func (f *Fragment) declaredField(def syntax.ColumnDef, all []*syntax.ColumnDef) 
 	case f.Spark:
 		formula, def.Default = def.Default, nil
 	}
+	isUUID := !f.Spark && def.Type != nil && def.Type.Name == "uuid"
+	if isUUID {
+		def.Type = &syntax.Type{Span: def.Type.Span, Name: "string"}
+	}
 	schema, err := deltalake.DeclaredSchema([]*syntax.ColumnDef{&def}, f.Src)
 	if err != nil {
 		return field, err
+	}
+	if isUUID {
+		schema.Fields[0] = coldef.AsUUID(schema.Fields[0])
 	}
 	if formula == nil {
 		return schema.Fields[0], nil

@@ -71,7 +71,7 @@ func (d *dml) assign(ctx context.Context, in binder, kind deltalake.MergeAction,
 	c, action := clause{action: len(d.actions), values: map[string]string{}}, deltalake.RowAction{Action: kind}
 	for _, f := range d.schema.Fields {
 		if slices.ContainsFunc(all, func(a assignment) bool { return a.path[0] == f.Name }) {
-			c.values[f.Name] = d.newValue([]string{f.Name}, f.Type, all)
+			c.values[f.Name] = coldef.Normalized(f, d.newValue([]string{f.Name}, f.Type, all))
 			action.Columns = append(action.Columns, f.Name)
 		}
 	}

@@ -55,6 +55,9 @@ func (w *Writer) Receive(ctx context.Context, f *stmt.Fragment, read RowReader) 
 		if !field.Type.Primitive() {
 			value = "CAST(CAST(" + value + " AS JSON) AS " + col.Type + ")"
 		}
+		if coldef.IsUUID(field) {
+			col.Type = "UUID"
+		}
 		if field.Type.Kind != deltalake.KindBinary {
 			fields[i].Type = deltalake.Of(deltalake.KindString)
 		}

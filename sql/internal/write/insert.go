@@ -402,7 +402,7 @@ func (w *Writer) shaped(ctx context.Context, f *stmt.Fragment, q *duck.Selection
 		if err != nil {
 			return nil, err
 		}
-		items = append(items, values[i]+" AS "+sqltext.Ident(c.Name))
+		items = append(items, coldef.Normalized(c, values[i])+" AS "+sqltext.Ident(c.Name))
 	}
 	defaults := omitted(f, to.fields, names)
 	if to.metadata == nil { // No later step completes the rows.

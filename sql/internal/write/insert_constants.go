@@ -54,12 +54,13 @@ func (to *target) constantRows(f *stmt.Fragment, values *syntax.Values) *column.
 		}
 	}
 	var fields []column.Field
+	var uuids []bool
 	for i, name := range to.columns {
 		c, err := coldef.Find(to.fields, name)
 		if err != nil || !c.Type.Primitive() || column.ContainsFold(to.columns[:i], name) {
 			return nil
 		}
-		fields = append(fields, column.Col(c.Name, c.Type))
+		fields, uuids = append(fields, column.Col(c.Name, c.Type)), append(uuids, coldef.IsUUID(c))
 	}
 	b := column.NewBatch(column.NewSchema(fields...))
 	for _, row := range values.Rows {
@@ -68,7 +69,7 @@ func (to *target) constantRows(f *stmt.Fragment, values *syntax.Values) *column.
 		}
 		for i, x := range row.Items {
 			text, ok := constantText(f, x, fields[i].Type)
-			if !ok || !appendPlain(b.Columns[i], text) {
+			if !ok || uuids[i] && text != nil && !normalUUID.MatchString(*text) || !appendPlain(b.Columns[i], text) {
 				return nil
 			}
 		}
@@ -76,6 +77,8 @@ func (to *target) constantRows(f *stmt.Fragment, values *syntax.Values) *column.
 	}
 	return b
 }
+
+var normalUUID = regexp.MustCompile(`^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$`)
 
 func isInteger(t *column.Type) bool { return t.Kind >= column.KindByte && t.Kind <= column.KindLong }
 
