@@ -103,9 +103,12 @@ pyspark | pandas-3)
 	stamp=$venv/.pins
 	;;
 dbt)
-	# dbt 1.11 fails on Python 3.14, and installing dbt 1.12 downloads a parser from outside the package index.
-	PATH=$("$root/deploy/real/older.sh" python):$PATH
-	PINS="dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.1 confluent-kafka==2.16.2"
+	# dbt-core requires an experimental parser, whose installation downloads a program from outside the package index.
+	# Only --use-v2-parser runs that, so PINS has the other requirements of dbt-core and dbt-postgres.
+	BARE="dbt-core==1.12.8 dbt-postgres==1.11.0"
+	PINS="dbt-adapters==1.25.1 confluent-kafka==2.16.2 psycopg2-binary==2.9.13 daff dbt-extractor<=0.6 metricflow<1"
+	PINS+=" networkx<4 opentelemetry-api<2 pathspec<1.1 pydantic<3 python-dotenv pyyaml snowplow-tracker<2"
+	PINS+=" click<9 packaging sqlparse<0.7"
 	READERS="dbt.cli.main, confluent_kafka"
 	venv=$real/dbt
 	stamp=$venv/.pins
@@ -132,7 +135,8 @@ if [ "$(cat "$stamp" 2>/dev/null)" != "$PINS$BARE" ]; then
 	python3 -m venv "$venv"
 	# shellcheck disable=SC2086 # the pins are separate words
 	"$venv/bin/pip" install -q --disable-pip-version-check --no-input $PINS >&2
-	[ -z "$BARE" ] || "$venv/bin/pip" install -q --disable-pip-version-check --no-input --no-deps "$BARE" >&2
+	# shellcheck disable=SC2086 # so are these
+	[ -z "$BARE" ] || "$venv/bin/pip" install -q --disable-pip-version-check --no-input --no-deps $BARE >&2
 	"$venv/bin/python3" -c "import $READERS"
 	printf %s "$PINS$BARE" >"$stamp"
 fi

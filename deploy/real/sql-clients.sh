@@ -12,9 +12,9 @@ UV=uv==0.14.1
 RELEASED_BEFORE=2027-01-08T00:00:00Z # pins the indirect dependencies
 FRAMES=(adbc-driver-postgresql==1.13.0 asyncpg==0.32.0 connectorx==0.4.6 pandas==3.1.2 polars==2.2.0 pyarrow==27.0.0
 	"psycopg[binary]==3.3.11" psycopg2-binary==2.9.13 sqlalchemy==2.1.11)
-# These two get an older Python: py.sh says why for dbt, and Superset requires an old pandas.
-DBT=(dbt-core==1.11.17 dbt-postgres==1.11.0 dbt-adapters==1.25.1)
-# Superset fails with a newer Flask-Caching, and does not declare that it needs cachetools.
+DBT=(dbt-core==1.12.8 dbt-postgres==1.11.0 dbt-adapters==1.25.1)
+# Superset gets an older Python, because it requires an old pandas.
+# It fails with a newer Flask-Caching, and does not declare that it needs cachetools.
 SUPERSET=(apache-superset==6.1.0 flask-caching==2.3.1 cachetools==8.0.5 psycopg2-binary==2.9.13 playwright==1.66.1)
 
 root=$(git -C "$(dirname "${BASH_SOURCE[0]}")" rev-parse --show-toplevel)
@@ -56,7 +56,8 @@ for check; do
 		"$root/deploy/real/with.sh" postgres:15434 -- "$here/frames/bin/python" "$scripts/compare.py" "$port" "${WEIR_SEED:-1}"
 		;;
 	dbt)
-		PATH=$("$root/deploy/real/older.sh" python):$PATH environment dbt "${DBT[@]}" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
+		echo dbt-core-experimental-parser >"$tmp/excluded" # py.sh says why
+		environment dbt "${DBT[@]}" --excludes "$tmp/excluded" --reinstall-package dbt-weir "$root/deploy/dbt-weir"
 		"$here/dbt/bin/python" "$scripts/dbt_build.py" "$port" "$tmp"
 		;;
 	superset)

@@ -33,7 +33,8 @@ func TestAsSpark(t *testing.T) {
 	}
 }
 
-const manifest = `{"metadata": {"adapter_type": "weir", "project_name": "shop"},
+const manifest = `{"metadata": {"adapter_type": "weir", "project_name": "shop",
+  "dbt_schema_version": "https://schemas.getdbt.com/dbt/manifest/v12.json"},
 "sources": {"source.raw": {"schema": "raw", "identifier": "orders", "relation_name": "\"lake\".\"raw\".\"orders\""}},
 "nodes": {
 "model.paid": {"resource_type": "model", "name": "paid", "package_name": "shop", "schema": "s", "alias": "paid",
@@ -91,5 +92,25 @@ func TestAManifestMustBeWholeAndCurrent(t *testing.T) {
 	}
 	if _, err := Compile(t.Context(), dir, info.ModTime().Add(time.Second)); err == nil {
 		t.Error("a manifest that is older than a model is accepted")
+	}
+}
+
+func TestAManifestOfAnUnknownVersionIsRefused(t *testing.T) {
+	t.Setenv("PATH", "")
+	dir := t.TempDir()
+	if err := os.Mkdir(filepath.Join(dir, "target"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	for text, known := range map[string]bool{
+		manifest: true,
+		strings.Replace(manifest, "v12", "v20", 1):                  false,
+		strings.Replace(manifest, "dbt_schema_version", "other", 1): false,
+	} {
+		if err := os.WriteFile(filepath.Join(dir, ManifestFile), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := Compile(t.Context(), dir, time.Time{}); (err == nil) != known {
+			t.Errorf("%.150s: got %v", text, err)
+		}
 	}
 }

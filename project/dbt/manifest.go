@@ -79,7 +79,7 @@ func Compile(ctx context.Context, dir string, changed time.Time) ([]byte, error)
 			return nil, fmt.Errorf("dbt is not in PATH, and %s is missing or older than the models: install dbt, "+
 				"or run dbt compile in %s", ManifestFile, dir)
 		}
-		return os.ReadFile(filepath.Join(dir, ManifestFile))
+		return readManifest(filepath.Join(dir, ManifestFile))
 	}
 	// A folder of its own leaves the results of the user's runs alone. Without the cache, dbt needs a server only if
 	// a model asks what exists, as an incremental one does.
@@ -90,7 +90,29 @@ func Compile(ctx context.Context, dir string, changed time.Time) ([]byte, error)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return nil, fmt.Errorf("dbt compile has failed (%w): %s", err, bytes.TrimSpace(out))
 	}
-	return os.ReadFile(filepath.Join(dir, target, "manifest.json"))
+	return readManifest(filepath.Join(dir, target, "manifest.json"))
+}
+
+// manifestSchema is the version of the manifest that dbt 1.11 and 1.12 write.
+const manifestSchema = "https://schemas.getdbt.com/dbt/manifest/v12.json"
+
+// readManifest returns a file that dbt has written. In another version, a field that has moved would read as empty.
+func readManifest(file string) ([]byte, error) {
+	text, err := os.ReadFile(file)
+	if err != nil {
+		return nil, err
+	}
+	var m struct {
+		Metadata struct {
+			Schema string `json:"dbt_schema_version"`
+		} `json:"metadata"`
+	}
+	// Parse reports a file that is no JSON.
+	if json.Unmarshal(text, &m) == nil && m.Metadata.Schema != manifestSchema {
+		return nil, fmt.Errorf("dbt's manifest has the version %q, and Weir reads only %s: compile the project with "+
+			"dbt 1.11 or 1.12, or use a newer Weir", m.Metadata.Schema, manifestSchema)
+	}
+	return text, nil
 }
 
 // Parse reads a manifest in which all nodes are compiled.

@@ -21,10 +21,13 @@ class WeirCredentials(PostgresCredentials):
     user: str = "dbt"
     password: str = ""
     autocommit: bool = True
+    operators: str | None = None  # by default those that the server has chosen, or else DuckDB's
 
     def __post_init__(self) -> None:
         if self.database != "lake" or not self.autocommit:
             raise DbtConfigError("Weir needs the database lake and autocommit: remove both from the profile")
+        if self.operators not in (None, "duckdb", "postgresql"):
+            raise DbtConfigError(f"operators is {self.operators}: write duckdb or postgresql in the profile")
 
     @property
     def type(self) -> str:
@@ -39,6 +42,12 @@ class WeirConnectionManager(PostgresConnectionManager):
         connection = super().open(connection)
         with connection.handle.cursor() as cursor:
             cursor.execute("set dialect = duckdb")  # the server may have another default
+            operators = connection.credentials.operators
+            if operators is None:
+                cursor.execute("select current_setting('operators_chosen', true)")
+                operators = "duckdb" if cursor.fetchone()[0] == "off" else None
+            if operators is not None:
+                cursor.execute(f"set operators = {operators}")
         return connection
 
     def cancel(self, connection: Any) -> None:
