@@ -58,7 +58,8 @@ func (r *Rights) AnyClosed() bool {
 	return false
 }
 
-// Closed reports whether an object, or a part of it, needs a grant. Otherwise only analysts and viewers need one to read it.
+// Closed reports whether an object, or a part of it, needs a grant. Otherwise only analysts and viewers need
+// one.
 func (r *Rights) Closed(on Object) bool {
 	if r.isInternal(on) { // _trash has tables of any database
 		return r.AnyClosed()

@@ -7,8 +7,8 @@ import (
 	"github.com/weirstream/weir/taskmanager/pack"
 )
 
-// This file checks the signatures of DAGs, whose tasks can run any code. A cluster with --signers accepts only DAGs that
-// one of those keys has signed.
+// This file checks the signatures of DAGs, whose tasks can run any code. A cluster with --signers accepts only DAGs
+// that one of those keys has signed.
 //
 // A signature is verified once, at submission, and only the name of its key is stored, in DAG.SignedBy. The scheduler
 // trusts that name, and compares it with the current signers before it starts the process of a task.

@@ -174,6 +174,9 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 	case finished:
 	case !s.live:
 		s.Action, s.submit, s.Details = Start, true, append(s.Details, resumesAfter(running))
+	case running.Denied != "":
+		s.Action, s.submit = Change, true
+		s.Details = append(s.Details, "its submitter has lost a privilege, so it is suspended, and goes on with yours")
 	case differs || options != j.optionsDigest():
 		s.Action, s.submit = Change, true
 	}

@@ -49,8 +49,8 @@ func asksForCredentials(r *http.Request) bool {
 	return asks && caller(r).Role.Allows(token.Submitter)
 }
 
-// getsCredentials reports whether the response keeps its plain-text credentials. The caller must ask for them, and be an
-// admin or the one who submitted the job, the DAG or the project in the request's path.
+// getsCredentials reports whether the response keeps its plain-text credentials. The caller must ask for them, and be
+// an admin or the one who submitted the job, the DAG or the project in the request's path.
 func (s *server) getsCredentials(r *http.Request) bool {
 	_, byLeader := actorOf(r) // the response stays in this process
 	switch who := caller(r); {

@@ -127,8 +127,8 @@ func (k *Keeper) Owner(reference string) Caller {
 	return Caller{Name: name, Role: t.Expired[id], ID: id}
 }
 
-// WithoutToken returns the caller of a name that no token has. That is an admin for the cluster secret and for the users
-// of a cluster without one, and otherwise somebody who was revoked.
+// WithoutToken returns the caller of a name that no token has. That is an admin for the cluster secret and for the
+// users of a cluster without one, and otherwise somebody who was revoked.
 func WithoutToken(name string) Caller {
 	if name == secretName || name == anonymousName {
 		return Caller{Name: name, Role: Admin}

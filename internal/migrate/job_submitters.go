@@ -17,8 +17,8 @@ type Request struct {
 
 var submission = regexp.MustCompile(`^POST (?:/v\d+)?/jobs(?:/([^/]+)/(?:upgrade|restore))?$`)
 
-// JobSubmitters returns the last user who has started, upgraded or restored each pipeline. The requests are in the order
-// of their times. pipelines maps the ids and the names of jobs to their pipelines.
+// JobSubmitters returns the last user who has started, upgraded or restored each pipeline. The requests are in the
+// order of their times. pipelines maps the ids and the names of jobs to their pipelines.
 func JobSubmitters(requests []Request, pipelines map[string]string) map[string]string {
 	submitters := map[string]string{}
 	for _, r := range requests {

@@ -24,7 +24,7 @@ type lineageRuns struct {
 	manager *jobmanager.Manager
 	book    *book.Book
 	jobs    map[dataflow.JobID]openlineage.Run // as of the last look
-	reasons map[string]string                  // the public ones by the keys of runs, so that a failed run costs one read of the grants
+	reasons map[string]string                  // the public ones, so that a failed run costs one read of the grants
 }
 
 // reportLineage posts OpenLineage events until end is called.

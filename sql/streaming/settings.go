@@ -14,6 +14,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/dialect"
 	"github.com/weirstream/weir/internal/duration"
+	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/internal/secret/viewscript"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/plan"
@@ -291,7 +292,7 @@ func (c *compiler) resolved(o *syntax.Option) *syntax.Option {
 			}
 			return ref
 		}
-		return c.parameterValue(name, o.ValueAt)
+		return secret.Embed(c.parameterValue(name, o.ValueAt), ref, o.Value)
 	})
 	return &out
 }

@@ -10,6 +10,7 @@ var restorers = map[string]string{
 	"catalog":                 "locations with a #",
 	"connectors/files/driver": "positions",
 	"flow/flowjob":            "the dialect of a stored flow",
+	"node":                    "who submitted a running job",
 	"node/statetable":         "tables of exported state",
 	"project":                 "the SQL files of a stored revision",
 	"project/change":          "the definitions of the views in a checkpoint",

@@ -89,7 +89,8 @@ func newAccessReview(ctx context.Context, c *client.Conn, allowed string) (*acce
 	}
 	files := access.NewFileRules(settings, secret.DefaultDir, secret.DefaultDir, secret.DefaultDir)
 	guard := access.NewGuard(access.Options{
-		Lake: lake, Files: files, Settings: settings, Connectors: builtin.Connectors, Secrets: secret.New(c.Target.SecretsDir()),
+		Lake: lake, Files: files, Settings: settings, Connectors: builtin.Connectors,
+		Secrets: secret.New(c.Target.SecretsDir()),
 	})
 	return &accessReview{api: c.API, guard: guard, tokens: tokens.Tokens, findings: []accessFinding{}}, nil
 }
@@ -104,7 +105,8 @@ func (r *accessReview) run(ctx context.Context) error {
 	for _, j := range all.Jobs {
 		jobs, newest[string(j.Pipeline)] = append(jobs, j.JobInfo), j.JobInfo
 	}
-	submitters, err := node.SubmittersInAuditLog(jobs, func(q audit.Query) ([]audit.Entry, error) { return r.search(ctx, q) })
+	search := func(q audit.Query) ([]audit.Entry, error) { return r.search(ctx, q) }
+	submitters, err := node.SubmittersInAuditLog(jobs, search)
 	if err != nil {
 		return err
 	}
