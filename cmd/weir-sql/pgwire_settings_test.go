@@ -138,6 +138,10 @@ func TestAViewerReadsOnlyWithAGrant(t *testing.T) {
 		expect(t, c, "select n from open.t", want)
 		if role != "operator" {
 			expect(t, c, "select n from gold.t", "2")
+			expect(t, c, "select schemaname, tablename from pg_tables where tablename = 't'", "gold|t")
+			expect(t, c, "select table_schema from information_schema.tables where table_name = 't'", "gold")
+			expect(t, c, "set search_path = main; with w as (select 3 as n) select n from w", "3")
+			expect(t, c, "select * from nowhere", "error 42P01")
 		}
 	}
 }

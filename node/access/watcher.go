@@ -143,11 +143,11 @@ func (w *Watcher) decide(ctx context.Context, anyone *Permit, who token.Caller, 
 	case lost == "":
 		return "", errors.Join(err, unplanned)
 	case who.Role == token.Anyone:
-		return fmt.Sprintf("%s. A new token of that name does not resume it: it goes on from its state when a user with "+
-			"the privilege runs weir upgrade %s with its file", lost, j.Pipeline), nil
+		return lost + ". A new token of that name does not resume it: it goes on from its state when a user with the " +
+			"privilege applies or upgrades it", nil
 	}
-	return fmt.Sprintf("%s. It goes on from its state when the privilege is back, or when a user who has it runs "+
-		"weir upgrade %s with its file", lost, j.Pipeline), nil
+	return lost + ". It goes on from its state when the privilege is back, or when a user who has it applies or " +
+		"upgrades the job", nil
 }
 
 // enforce suspends or resumes a job in the background, because one job's checkpoint must not delay the next job.

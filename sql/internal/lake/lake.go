@@ -153,7 +153,7 @@ func (l *Lake) Open(ctx context.Context, path []string) (*deltalake.Table, error
 	l.Revisit(ctx, path)
 	at, err := l.Location(ctx, path)
 	if err == nil {
-		err = l.May(ctx, path, catalog.See)
+		err = l.maySee(ctx, path)
 	}
 	if err != nil {
 		return nil, err

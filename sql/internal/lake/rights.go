@@ -86,6 +86,21 @@ func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) er
 	return l.MayIn(ctx, catalog.Default, catalog.Create)
 }
 
+// maySee is May for a name that need not be a table of the lake. Some users need a grant even in an open database, but
+// none for what is not there, because DuckDB has such names too, as those of PostgreSQL's catalog.
+func (l *Lake) maySee(ctx context.Context, path []string) error {
+	err := l.May(ctx, path, catalog.See)
+	if !l.Confined || IsLocation(path) || !errors.As(err, new(*catalog.DeniedError)) ||
+		l.guard.rights.Closed(l.object(path)) {
+		return err
+	}
+	database, name := stmt.InCatalog(path)
+	if _, missing := l.Names.Table(ctx, database, name); errors.Is(missing, catalog.ErrNotFound) {
+		return deltalake.ErrNotFound
+	}
+	return err
+}
+
 // ResetGrants precedes the creation of a table at a path that has none, after May. See catalog.Catalog.ResetGrants.
 func (l *Lake) ResetGrants(ctx context.Context, path []string) error {
 	if !l.guard.rights.Names(l.object(path)) {
