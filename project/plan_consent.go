@@ -22,13 +22,20 @@ type risk []api.Dataset
 // affected.
 func (s *Step) risks(loss string, datasets ...api.Dataset) {
 	if datasets == nil {
-		for _, o := range s.job.Outputs {
-			if isKept(o) {
-				datasets = append(datasets, o.Dataset)
-			}
-		}
+		datasets = keptBy(s.job.Outputs)
 	}
 	s.Loses, s.atRisk = append(s.Loses, loss), append(s.atRisk, datasets)
+}
+
+// keptBy returns the datasets that keep the rows of some outputs. The result is not nil.
+func keptBy(outputs []api.Output) []api.Dataset {
+	all := []api.Dataset{}
+	for _, o := range outputs {
+		if isKept(o) {
+			all = append(all, o.Dataset)
+		}
+	}
+	return all
 }
 
 // Unaccepted returns the datasets that the plan puts at risk, and that the user has not named.
@@ -104,8 +111,8 @@ func (p *planner) riskRenamedDAG(s *Step) {
 		return
 	}
 	for _, gone := range p.steps(func(other *Step) bool { return other.Kind == s.Kind && other.disowns() }) {
-		written := datasetsOf(p.owned[key{gone.Kind, gone.Name}].Outputs)
-		for _, d := range datasetsOf(s.dag.Outputs) {
+		written := keptBy(p.owned[key{gone.Kind, gone.Name}].Outputs)
+		for _, d := range keptBy(s.dag.Outputs) {
 			if slices.Contains(written, d) {
 				s.risks(fmt.Sprintf("it catches up on the intervals that the DAG %s has written to %s: keep that name, "+
 					"or give the schedule a later start", gone.Name, d), d)

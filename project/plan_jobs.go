@@ -364,7 +364,7 @@ func (p *jobPlanner) askWithConsent(s *Step) (api.Preview, error) {
 		return plain, err
 	}
 	s.request.SkipState = true
-	s.riskState(forced, plain.Refused)
+	p.riskState(s, forced, plain.Refused)
 	return forced, nil
 }
 
@@ -378,11 +378,16 @@ func waysOf(answer api.Preview) map[string]api.Way {
 }
 
 // riskState notes what an upgrade loses. cause is why the cluster refuses it without consent.
-func (s *Step) riskState(answer api.Preview, cause string) {
-	before := len(s.Loses)
+func (p *jobPlanner) riskState(s *Step, answer api.Preview, cause string) {
+	before, kept := len(s.Loses), keptBy(s.job.Outputs)
 	for _, c := range answer.Changes {
+		datasets := []api.Dataset{s.job.datasetOf(c)}
+		if c.Way == api.WayRemove && !c.View { // its name is that of a table which the file no longer declares
+			datasets = slices.DeleteFunc(keptBy(p.owned[key{s.Kind, s.Name}].Outputs),
+				func(d api.Dataset) bool { return slices.Contains(kept, d) })
+		}
 		for _, loss := range c.Loses {
-			s.risks(loss, s.job.datasetOf(c))
+			s.risks(loss, datasets...)
 		}
 	}
 	if len(s.Loses) == before {

@@ -64,7 +64,7 @@ func TestGraphNotNull(t *testing.T) {
 	r.declare("tables: {raw: {columns: {k: long, v: long, w: long}}}")
 	r.flow(fields, "{k: id, v: v, w: v}")
 	r.rejects("2 of 2 rows are deleted")
-	r.rejects("1 of 3 steps are refused, so nothing was changed")
+	r.rejects("2 of 3 steps are refused, so nothing was changed")
 	r.applies("load raw! star", consent)
 	if all := r.versions("raw"); all[len(all)-1] != "" {
 		t.Errorf("raw has kept rows: %q", all)

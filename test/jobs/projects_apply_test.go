@@ -61,6 +61,8 @@ func TestApply(t *testing.T) {
 	f.answers("north,1,2.00 south,1,4.00", revenue, "--env", "prod")
 
 	f.Edit("sql/silver.sql", "lower(shop)", "upper(shop)")
+	f.Refuses("tests fail", "apply", "--env", "prod", "--yes")
+	f.Edit("sql/silver.test.yaml", "shop: north", "shop: NORTH")
 	f.Edit("weir.yaml", "least_price: 1}", "least_price: 3}")
 	f.Edit("weir.yaml", "partitions: 1", "partitions: 2")
 	f.applies("change topic:orders, change orders, rebuild silver")

@@ -244,9 +244,9 @@ func TestGoingBack(t *testing.T) {
 	f.answers("north,1,5.00", revenue, "--env", "prod")
 	f.Edit("sql/silver.sql", "lower(shop) AS shop", "upper(shop) AS shop, tax")
 	f.Edit("flows/orders.yaml", "select: {id: id,", "select: {id: id, tax: price * 2,")
+	rig.Check(t, os.Remove(f.Path("sql/silver.test.yaml")))
 	shows(t, figuresOfDiff(rowDiff(f)...), "silver.orders +0 -0 ~1 [{id 0} {shop 1} {tax 0}")
 	rig.Check(t, os.Rename(f.Path("sql/silver.sql"), f.Path("sql/clean.sql")))
-	rig.Check(t, os.Remove(f.Path("sql/silver.test.yaml")))
 	f.Weir("apply", "--env", "prod")
 	f.answers("NORTH,1,5.00", revenue, "--env", "prod")
 
