@@ -1,0 +1,1 @@
+import{Pn as e,jn as t}from"./index-BNBuvazJ.js";var n=e(t(),1),r=e=>`weir.draft.${e}`,i=(e,t)=>sessionStorage.setItem(r(e),t),a=e=>sessionStorage.getItem(r(e));function o(e,t){let[o,s]=n.useState(()=>a(e)??t),c=n.useCallback(()=>sessionStorage.removeItem(r(e)),[e]);return[o,n.useCallback(t=>{s(t);try{i(e,t)}catch{c()}},[e,c]),c]}export{a as n,o as r,i as t};

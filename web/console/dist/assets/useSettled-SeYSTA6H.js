@@ -1,0 +1,1 @@
+import{Pn as e,jn as t}from"./index-BNBuvazJ.js";var n=e(t(),1);function r(e,t=350){let[r,i]=n.useState(e);return n.useEffect(()=>{let n=setTimeout(()=>i(e),t);return()=>clearTimeout(n)},[e,t]),r}export{r as t};
