@@ -8,6 +8,7 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -254,6 +255,10 @@ func differs(want *yaml.Node, got any, path string) string {
 			}
 		}
 		return ""
+	case bool:
+		if want.Tag == "!!bool" && strings.EqualFold(want.Value, strconv.FormatBool(v)) {
+			return ""
+		}
 	case nil:
 		if want.Tag != "!!null" {
 			return as("is null" + butExpected(want))

@@ -17,3 +17,15 @@ func TestExpectedRowsMayBeAliases(t *testing.T) {
 		}
 	}
 }
+
+func TestExpectedBooleansHaveAnyCase(t *testing.T) {
+	var doc yaml.Node
+	if err := yaml.Unmarshal([]byte("{ok: TRUE}"), &doc); err != nil {
+		t.Fatal(err)
+	}
+	for got, want := range map[string]string{`{"ok": true}`: "", `{"ok": false}`: "ok is false, but the test expects TRUE"} {
+		if says := Differs(doc.Content[0], []byte(got)); says != want {
+			t.Errorf("%s: got %q, want %q", got, says, want)
+		}
+	}
+}
