@@ -124,10 +124,11 @@ func TestGrantsEqualPostgres(t *testing.T) {
 // The functions that tell privileges answer for the connection's user, and fail for anyone else.
 func TestPrivilegeFunctions(t *testing.T) {
 	address := start(t, &pgwire.Server{SQL: sql.Options{Threads: 1}, Who: tokenIsName})
-	expectEach(t, connectAs(t, address, "root"), "create table g.t (id int, card text); grant select (id) on g.t to anna")
+	expectEach(t, connectAs(t, address, "root"), "create table g.t (id int, card text); grant select (id) on g.t to anna; create table g.hidden (id int)")
 	anna := connectAs(t, address, "anna")
 	for call, want := range map[string]string{
 		"has_table_privilege('g.t', 'select')":                    "f",
+		"has_table_privilege('g.hidden', 'select')":               "f",
 		"has_any_column_privilege('g.t', 'select')":               "t",
 		"has_any_column_privilege(current_user, 'g.t', 'SELECT')": "t",
 		"has_any_column_privilege('g.t', 'insert')":               "f",

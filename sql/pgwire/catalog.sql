@@ -152,14 +152,14 @@ CREATE MACRO pgc.format_type(type, modifier) AS if(type = 1700 AND modifier > 4,
 CREATE MACRO pgc.col_description(id, n) AS (SELECT map(list(_class || '.' || _number), list(_comment)) FROM pgc.columns WHERE _comment <> '')[concat(id, '.', n)];
 CREATE MACRO pgc.obj_description(id, kind := '') AS (SELECT map(list(_oid), list(_comment)) FROM pgc.classes WHERE _comment <> '')[id::BIGINT];
 
--- Privileges. The server knows only those of the connection's user.
+-- Privileges. The server knows only those of the connection's user, who has none on a table that is hidden from them.
 CREATE MACRO pgc._own(who, answer) AS if(who::VARCHAR = (SELECT any_value(_value) FROM pgc.settings WHERE _name = 'session_authorization'), answer,
 	error('this server does not tell the privileges of other users: see SHOW GRANTS'));
 CREATE MACRO pgc._asks(what, names) AS if(what ILIKE '%with grant option%', error('this server does not tell who can grant a privilege: see SHOW GRANTS'),
 	regexp_matches(what::VARCHAR, names, 'i'));
-CREATE MACRO pgc._may_change(t, what) AS pgc._asks(what, 'insert|update|delete|truncate') AND pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _modify);
-CREATE MACRO pgc._may(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND pgc._regclass(t) IN (SELECT _oid FROM pgc.classes WHERE _select);
-CREATE MACRO pgc._may_any(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND pgc._regclass(t) IN (SELECT _class FROM pgc.columns WHERE _readable);
+CREATE MACRO pgc._may_change(t, what) AS pgc._asks(what, 'insert|update|delete|truncate') AND coalesce(pgc._regclass(t), 0) IN (SELECT _oid FROM pgc.classes WHERE _modify);
+CREATE MACRO pgc._may(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND coalesce(pgc._regclass(t), 0) IN (SELECT _oid FROM pgc.classes WHERE _select);
+CREATE MACRO pgc._may_any(t, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND coalesce(pgc._regclass(t), 0) IN (SELECT _class FROM pgc.columns WHERE _readable);
 CREATE MACRO pgc._may_column(t, c, what) AS pgc._may_change(t, what) OR pgc._asks(what, 'select') AND
 	concat(pgc._regclass(t), '.', c) IN (SELECT unnest([_class || '.' || _name, _class || '.' || _number]) FROM pgc.columns WHERE _readable);
 CREATE MACRO pgc._may_schema(s, what) AS pgc._asks(what, 'usage') AND pgc._regnamespace(s) IS NOT NULL OR

@@ -226,7 +226,11 @@ func (c *conn) ready() {
 
 func (c *conn) refuse(severity string, err error) {
 	c.failed = c.sql != nil && c.sql.Transaction().Open()
-	c.Send(&pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Code: codeOf(err), Message: err.Error()})
+	code, text := codeOf(err), err.Error()
+	if code == divisionByZero { // DuckDB quotes the rewritten expression, and advises a setting that is locked here
+		text = "division by zero: write nullif(divisor, 0) to get null"
+	}
+	c.Send(&pgproto3.ErrorResponse{Severity: severity, SeverityUnlocalized: severity, Code: code, Message: text})
 }
 
 // idle tells the client that its messages are answered. Outside of a transaction, that is the end of its portals.

@@ -168,9 +168,11 @@ var duckCodes = map[duckdb.ErrorType]string{
 	duckdb.ErrorTypeOutOfRange: "22003", duckdb.ErrorTypeOutOfMemory: "53200", duckdb.ErrorTypePermission: "42501",
 }
 
+const divisionByZero = "22012"
+
 // inputCodes are those for the errors that DuckDB calls invalid input, by a part of their messages.
 var inputCodes = map[string]string{
-	"Division by zero": "22012", tooManyPlaces: "22003", undefinedPowerError: "2201F", "this server does not tell": "0A000",
+	"Division by zero": divisionByZero, tooManyPlaces: "22003", undefinedPowerError: "2201F", "this server does not tell": "0A000",
 }
 
 func codeOf(err error) string {
