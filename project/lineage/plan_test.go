@@ -146,10 +146,10 @@ sinks:
 `, `
 silver.sales (append) <- ref.stores topic:a@eu topic:b@eu
   city string: ref.stores.city
-  twice long: topic:a@eu.qty topic:b@eu.qty
+  twice integer: topic:a@eu.qty topic:b@eu.qty
 spare.sales (append) <- ref.stores topic:a@eu topic:b@eu
   city string: ref.stores.city
-  twice long: topic:a@eu.qty topic:b@eu.qty`},
+  twice integer: topic:a@eu.qty topic:b@eu.qty`},
 
 		{"fields that are not declared", "a.yaml", `
 flow: a

@@ -67,7 +67,8 @@ func hasStorableNames(c *suite.Case) bool {
 
 func compileView(group []*suite.Case, appendOnly bool) (*streaming.Job, error) {
 	c := group[0]
-	text := fmt.Sprintf("SET 'sql.dialect' = '%s';\n", c.Dialect)
+	// A view has a column that reads the clock only if it may keep its first value.
+	text := fmt.Sprintf("SET 'sql.dialect' = '%s'; SET 'sql.time-filters' = 'arrival';\n", c.Dialect)
 	if !hasDefaults(c) {
 		text += setStatements(c.Settings)
 	}
