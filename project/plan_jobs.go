@@ -164,7 +164,7 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 	}
 	differs = s.Details != nil
 	if differs && !owned {
-		s.Loses = append(s.Loses, "it replaces a job of that name which was started outside the project")
+		s.Loses = append(s.Loses, "it replaces a job of that name which the project does not have now")
 	}
 	s.live = !running.Phase.Terminal()
 	switch finished := hasReadAll(running) && j.ends(p.project.connectors); {

@@ -64,8 +64,11 @@ func (p *jobPlanner) takeSinks(s *Step) error {
 		if replaces {
 			loss = "is computed again, and loses the rows that the new query does not write"
 		}
-		s.risks(fmt.Sprintf("it does not have the state of the job %s, so %s %s: "+
-			"if the job was renamed, say so under renamed in weir.yaml", other, o.Dataset, loss), o.Dataset)
+		cure := "if the job was renamed, say so under renamed in weir.yaml"
+		if _, owned := p.owned[key{s.Kind, other}]; !owned { // renamed knows only the jobs of the last apply
+			cure = "to continue that job, give this one its name"
+		}
+		s.risks(fmt.Sprintf("it does not have the state of the job %s, so %s %s: %s", other, o.Dataset, loss, cure), o.Dataset)
 	}
 	return nil
 }

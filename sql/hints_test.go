@@ -1,6 +1,8 @@
 package sql
 
 import (
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -66,5 +68,17 @@ func TestSlips(t *testing.T) {
 		if err := s.Run(t.Context(), text, &record{}); err == nil || !strings.Contains(err.Error(), want) || strings.Count(err.Error(), "\n") > 6 || strings.Contains(text, "regoin") && strings.Contains(err.Error(), "quotes") {
 			t.Errorf("%s says %v, want %s", text, err, want)
 		}
+	}
+}
+
+func TestDuckDBsReaderNamesTheOneForOtherEncodings(t *testing.T) {
+	t.Parallel()
+	file := filepath.Join(t.TempDir(), "d.csv")
+	if err := os.WriteFile(file, []byte("a,b\n1,K\xf6ln\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	err := begin(t, Options{Lake: t.TempDir()}).Run(t.Context(), "from '"+file+"'", &record{})
+	if err == nil || !strings.Contains(err.Error(), "read it with read_files") {
+		t.Errorf("got %v", err)
 	}
 }

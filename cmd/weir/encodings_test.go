@@ -51,6 +51,11 @@ func TestEncodingsOfAProject(t *testing.T) {
 			t.Errorf("%v gives %s, want %s", e, got, plain)
 		}
 	}
+	unmarked := unicode.UTF16(unicode.LittleEndian, unicode.IgnoreBOM)
+	got := outcome(func(_, text string) string { return must(unmarked.NewEncoder().String(text)) })
+	if !strings.Contains(got, "weir.yaml:1:2: the text has a zero byte") {
+		t.Errorf("UTF-16 without a mark gives %s", got)
+	}
 	for file := range accentedProject {
 		got := outcome(func(name, text string) string {
 			if name == file {

@@ -6,6 +6,7 @@
 package config
 
 import (
+	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -211,7 +212,8 @@ func IsProject(dir string) bool {
 // hasProjectFile does not count a file of that name which configures a job manager, a flow or a DAG.
 func hasProjectFile(dir string) bool {
 	text, _ := charset.ReadFile(filepath.Join(dir, FileName)) // Read reports a wrong encoding
-	return projectKey.Match(text)
+	// Without its zeros, UTF-16 that has no byte order mark is found too.
+	return projectKey.Match(bytes.ReplaceAll(text, []byte{0}, nil))
 }
 
 func pipelineSpec(dir string) []byte {

@@ -63,7 +63,8 @@ func describeBackfill(p api.BackfillPlan, dag string, paused bool) string {
 	text := fmt.Sprintf("the backfill of %s is under way: weir dag runs %s", dag, dag)
 	switch {
 	case p.Runs == 0 && p.Skipped > 0:
-		return fmt.Sprintf("every interval of these days of %s has already run, so no run starts: add --rerun to run them again", dag)
+		return fmt.Sprintf("every interval of these days of %s has already run, so no run starts: weir dag clear resumes "+
+			"a run that has failed, and --rerun repeats all their tasks", dag)
 	case paused:
 		text = fmt.Sprintf("the backfill of %s is paused: weir dag backfill %s resumes it", dag, dag)
 	}

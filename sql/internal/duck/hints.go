@@ -54,6 +54,7 @@ var slips = []struct {
 }{
 	{regexp.MustCompile(`(?s)Referenced column "([^"]*)" not found.*\n\nLINE [^\n]*"([^"]*)"[^\n]*\n`), "a text stands in single quotes, as in '$1'; \"$1\" is a name"},
 	{regexp.MustCompile(`(?s)(?:unterminated quote.*escape = \\|sniffing file.*\['"','\\'\]\nComment)`), `if the file doubles its quotes, as pandas and Excel do, set the option escape to '"'`},
+	{regexp.MustCompile(`Error when sniffing file|Invalid unicode \(byte sequence|INSTALL encodings`), "if the file is not UTF-8, read it with read_files, which obeys a byte order mark and has the option encoding"},
 	{regexp.MustCompile(`Unimplemented type for cast \((?:INTEGER|BIGINT) -> (?:DATE|TIMESTAMP)`), "a date stands in single quotes, as in '2026-01-31'"},
 }
 
