@@ -53,7 +53,9 @@ func newSharedLake(t *testing.T, weir string) *sharedLake {
 		}
 	}()
 	serve := func(manager string) string {
-		server := w.start("sql", "--lake", w.lake, "--listen", "127.0.0.1:0", "--threads", "1", "--job-manager", manager)
+		// Without a zone, the server would need the cluster's.
+		server := w.start("sql", "--lake", w.lake, "--listen", "127.0.0.1:0", "--threads", "1", "--job-manager", manager,
+			"--time-zone", "UTC")
 		port := server.Find(`ready.*-p (\d+)`)[1]
 		return "postgres://me@127.0.0.1:" + port + "/lake"
 	}

@@ -71,9 +71,9 @@ func TestApply(t *testing.T) {
 	f.answers("NORTH,2,7.00 SOUTH,1,4.00", revenue, "--env", "prod")
 
 	f.Weir("stop", "gold", "--env", "prod")
-	f.Edit("dags/nightly.yaml", "UTC", "Europe/Oslo")
+	f.Edit("dags/nightly.yaml", "0 2 *", "0 4 *")
 	f.Weir("dag", "submit", "dags/nightly.yaml", "--env", "prod")
-	f.Edit("dags/nightly.yaml", "Europe/Oslo", "UTC")
+	f.Edit("dags/nightly.yaml", "0 4 *", "0 2 *")
 	f.applies("start gold, change nightly")
 
 	f.Edit("weir.yaml", "partitions: 2", "partitions: 1")

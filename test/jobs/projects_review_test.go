@@ -244,6 +244,7 @@ func TestGoingBack(t *testing.T) {
 	f.answers("north,1,5.00", revenue, "--env", "prod")
 	f.Edit("sql/silver.sql", "lower(shop) AS shop", "upper(shop) AS shop, tax")
 	f.Edit("flows/orders.yaml", "select: {id: id,", "select: {id: id, tax: price * 2,")
+	f.Edit("flows/orders.yaml", "price: 3.50, sold_at", "price: 3.50, tax: 7.00, sold_at")
 	rig.Check(t, os.Remove(f.Path("sql/silver.test.yaml")))
 	shows(t, figuresOfDiff(rowDiff(f)...), "silver.orders +0 -0 ~1 [{id 0} {shop 1} {tax 0}")
 	rig.Check(t, os.Rename(f.Path("sql/silver.sql"), f.Path("sql/clean.sql")))

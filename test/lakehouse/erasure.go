@@ -224,6 +224,6 @@ func (h *lakehouse) recoverCluster(ctx context.Context) error {
 	if err := dev.Start(); err != nil {
 		return err
 	}
-	err = h.expect(ctx, "the recovery", "", func() (string, error) { return "", h.all("recover --job-manager " + address) })
+	err = h.expect(ctx, "the recovery", "", func() (string, error) { return "", h.all("recover --store current --job-manager " + address) })
 	return errors.Join(err, dev.Process.Signal(os.Interrupt), dev.Wait())
 }
