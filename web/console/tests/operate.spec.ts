@@ -141,7 +141,7 @@ test("take a savepoint, stop, restore and upgrade", async ({ page, click, shop }
   await expect(table(page, "Savepoints").locator("tbody tr")).toHaveCount(1);
   await click(button(page, "Stop"));
   await button(dialog(page), "Cancel").click();
-  await expect(dialog(page)).toContainText("Its checkpoints are deleted");
+  await expect(dialog(page)).toContainText("continues from its last checkpoint");
   await button(dialog(page), "With a savepoint").click();
   await click(button(page, "Stop the job"));
   await click(button(page.locator(".page-head"), "Restore"));
