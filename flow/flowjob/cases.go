@@ -31,8 +31,6 @@ type Case struct {
 	Now     time.Time             // the current time; zero for that of the machine
 	Final   bool                  // Expect has the rows that remain after all changes, and not the changes
 	Keys    map[string][]string   // with Final, the key columns of each sink that keeps the last row of a key
-
-	Warnings Faults // about what is valid, but may not be meant
 }
 
 // caseSettings are those of a test.

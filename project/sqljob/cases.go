@@ -87,56 +87,71 @@ func (j *Job) Cases() ([]flowjob.Case, error) {
 		}
 	}
 	cases, err := flowjob.ReadCases(r.File, tests, inputs, outputs)
+	var ignored flowjob.Faults
 	for i := range cases {
-		cases[i].Warnings = checkGiven(j, r.File, cases[i])
+		ignored = append(ignored, checkGiven(j, r.File, cases[i])...)
 		cases[i].Final, cases[i].Keys, cases[i].Given = true, keys, recordsByScan(scans, cases[i].Given)
+	}
+	if err == nil && ignored != nil {
+		return nil, ignored
 	}
 	return cases, err
 }
 
-// checkGiven warns of the fields in the records of a test that their tables ignore. The records of a topic or a file
-// often have more fields than its table declares, so there it reports only likely typos.
-func checkGiven(j *Job, file string, c flowjob.Case) (warnings flowjob.Faults) {
+// checkGiven finds the fields in the records of a test that their tables would ignore, so that the test would pass on
+// nulls. The records of a topic or a file often have more fields than its table declares, so there it reports only a
+// name that resembles a column which the record lacks.
+func checkGiven(j *Job, file string, c flowjob.Case) (faults flowjob.Faults) {
 	if j.Compiled == nil {
 		return nil
 	}
 	for _, t := range j.Compiled.Tables {
 		var columns []string
-		known := map[string]bool{cell.Fold(record.KindField): true}
 		for _, f := range t.Schema.Fields {
-			columns, known[cell.Fold(f.Name)] = append(columns, f.Name), true
+			columns = append(columns, f.Name)
 		}
-		for _, name := range givenFields(c, t.Name) {
-			meant := dataflow.Misspelled(name, columns)
-			if known[cell.Fold(name)] || meant == "" && t.Syntax != nil {
-				continue
+		for _, fields := range givenFields(c, t.Name) {
+			absent := namesNotIn(columns, fields)
+			for _, name := range namesNotIn(fields, append([]string{record.KindField}, columns...)) {
+				cure := "remove it, or use one of " + strings.Join(columns, ", ")
+				if meant := dataflow.Misspelled(name, absent); meant != "" {
+					cure = fmt.Sprintf("did you mean %q?", meant)
+				} else if t.Syntax != nil {
+					continue
+				}
+				text := fmt.Sprintf("given has the field %q, which is no column of %s: %s", name, t.Name, cure)
+				if f := (flowjob.Fault{File: file, Line: c.Line, Column: 1, Text: text}); !slices.Contains(faults, f) {
+					faults = append(faults, f)
+				}
 			}
-			cure := "remove it, or use one of " + strings.Join(columns, ", ")
-			if meant != "" {
-				cure = fmt.Sprintf("did you mean %q?", meant)
-			}
-			text := fmt.Sprintf("%s has no column %q, so the test ignores that field under given: %s", t.Name, name, cure)
-			warnings = append(warnings, flowjob.Fault{File: file, Line: c.Line, Column: 1, Text: text})
 		}
 	}
-	return warnings
+	return faults
 }
 
-// givenFields returns the names of the fields in the JSON objects that a test gives to a table.
-func givenFields(c flowjob.Case, table string) []string {
-	all := map[string]json.RawMessage{}
-	for scan, records := range c.Given {
+// namesNotIn returns the names that match none of the others, as fields match columns.
+func namesNotIn(names, others []string) []string {
+	known := map[string]bool{}
+	for _, name := range others {
+		known[cell.Fold(name)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return known[cell.Fold(name)] })
+}
+
+// givenFields returns the names of the fields of each JSON object that a test gives to a table.
+func givenFields(c flowjob.Case, table string) (all [][]string) {
+	for _, scan := range slices.Sorted(maps.Keys(c.Given)) {
 		if streaming.TableOfScan(scan) != table {
 			continue
 		}
-		for _, text := range records {
+		for _, text := range c.Given[scan] {
 			var fields map[string]json.RawMessage
 			if json.Unmarshal(text, &fields) == nil {
-				maps.Copy(all, fields)
+				all = append(all, slices.Sorted(maps.Keys(fields)))
 			}
 		}
 	}
-	return slices.Sorted(maps.Keys(all))
+	return all
 }
 
 // recordsByScan gives the records of a table to each of its scans, except to one for which a test has its own.

@@ -179,15 +179,6 @@ func (x *examiner) testJob(ctx context.Context, path string) (all []testResult, 
 	if err != nil {
 		return nil, err
 	}
-	cases, err := d.Cases()
-	if err != nil {
-		return nil, err
-	}
-	for _, c := range cases {
-		for _, w := range c.Warnings {
-			x.warn(w)
-		}
-	}
 	return runCases(d, path, x.jobs.Params)
 }
 
