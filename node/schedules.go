@@ -175,6 +175,9 @@ func (s *Scheduler) SubmitDAG(ctx context.Context, d schedule.DAG, by string) er
 		}
 	}
 	submit := &book.Submit{DAG: d, By: by}
+	if err := s.versions.RequireLevel(ctx, fsm.VersionOf(submit), "submit such a DAG"); err != nil {
+		return err
+	}
 	s.book.Look(func(state *book.State) { submit.Next = runner.NextDue(state, &d, times, clock.Wall().Now()) })
 	_, err = s.runner.Load().Do(book.Command{Submit: submit})
 	return err

@@ -118,7 +118,6 @@
 //     up to an hour later.
 //   - Assets: Only weir:// tables, and assets of a DAG in the same file, start runs. The latter do so when that DAG
 //     succeeds.
-//   - Trigger rules: all_done_min_one_success is refused, and one_done differs.
 //   - Empty task groups: One without upstream tasks or a parent adds no dependencies.
 //   - Templates: Conditions, loops and most filters need Jinja on the task managers.
 //   - execution_timeout: The task has 10 more seconds for finally blocks, on_kill and callbacks.
@@ -132,12 +131,6 @@
 //   - Databases: DuckDB, PostgreSQL and MySQL need their Python drivers.
 //   - Real Spark: Each task manager needs spark-submit and the application. Cluster mode works only on YARN, where
 //     stopping the task leaves the application running, and a retry submits it again.
-//
-// In YAML DAGs and with the stand-in, two trigger rules differ from Airflow's:
-//
-//   - all_done_min_one_success waits for all upstream tasks, and runs the task if one succeeded. Otherwise the task is
-//     upstream_failed, or skipped if they all were. Airflow skips it as soon as any upstream task is skipped.
-//   - one_done counts an upstream task in the state upstream_failed as done. Airflow does not.
 package airflow
 
 import (
@@ -152,6 +145,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/schedule"
@@ -224,8 +218,11 @@ func describeIn(ctx context.Context, python, folder, file string, older bool) ([
 	if err := decoder.Decode(&report); err != nil {
 		return nil, nil, fmt.Errorf("%s was read as no DAG: %w", file, err)
 	}
-	for _, dag := range report.DAGs {
+	for i, dag := range report.DAGs {
 		maps.Copy(dag.Files, own)
+		report.DAGs[i].AirflowTriggers = slices.ContainsFunc(dag.Tasks, func(t schedule.Task) bool {
+			return t.When == schedule.OneDone || t.When == schedule.AllDoneOne
+		})
 	}
 	return report.DAGs, report.Warnings, nil
 }

@@ -269,10 +269,6 @@ from airflow.operators.bash import BashOperator
     with DAG(name, start_date=datetime(2024, 1, 1), **more):
         BashOperator(task_id="t", bash_command="id")
 `: {"a.py:5: DAG old has no schedule"},
-		`with DAG("a"):
-    for name, rule in {"fine": "all_done", "b": "all_done_min_one_success"}.items():
-        BashOperator(task_id=name, bash_command="id", trigger_rule=rule)
-`: {"b: the stand-in lacks the trigger rule"},
 	} {
 		file := filepath.Join(t.TempDir(), "a.py")
 		err := os.WriteFile(file, []byte(imports+text), 0o600)
@@ -283,6 +279,29 @@ from airflow.operators.bash import BashOperator
 			if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "fine") {
 				t.Errorf("got %v, want %q", err, want)
 			}
+		}
+	}
+}
+
+func TestTriggerRulesAreAirflows(t *testing.T) {
+	testenv.Program(t, "python3")
+	file := filepath.Join(t.TempDir(), "a.py")
+	err := os.WriteFile(file, []byte(`from airflow.sdk import DAG
+from airflow.operators.bash import BashOperator
+for rule in ["all_done", "all_done_min_one_success", "one_done"]:
+    with DAG(rule):
+        BashOperator(task_id="t", bash_command="id", trigger_rule=rule)
+`), 0o600)
+	if err != nil {
+		t.Fatal(err)
+	}
+	dags, err := Describe(t.Context(), "", file, false)
+	if err != nil || len(dags) != 3 {
+		t.Fatalf("%d DAGs: %v", len(dags), err)
+	}
+	for _, d := range dags {
+		if want := d.Name != "all_done"; d.AirflowTriggers != want {
+			t.Errorf("%s: AirflowTriggers is %v", d.Name, d.AirflowTriggers)
 		}
 	}
 }

@@ -108,6 +108,31 @@ func TestTriggers(t *testing.T) {
 	}
 }
 
+// The two rules whose meaning in a YAML DAG is not Airflow's.
+func TestAirflowTriggers(t *testing.T) {
+	for _, tt := range []struct {
+		when          schedule.Trigger
+		a, b          Phase
+		yaml, airflow Phase
+	}{
+		{schedule.OneDone, UpstreamFailed, Running, Ready, Waiting},
+		{schedule.OneDone, UpstreamFailed, Skipped, Ready, Skipped},
+		{schedule.OneDone, Failed, Running, Ready, Ready},
+		{schedule.AllDoneOne, Skipped, Succeeded, Ready, Skipped},
+		{schedule.AllDoneOne, Skipped, Running, Waiting, Skipped},
+		{schedule.AllDoneOne, Skipped, Failed, UpstreamFailed, Skipped},
+		{schedule.AllDoneOne, Skipped, Skipped, Skipped, Skipped},
+	} {
+		task := &schedule.Task{After: []string{"a", "b"}, When: tt.when}
+		tasks := map[string]*Task{"a": {Phase: tt.a}, "b": {Phase: tt.b}}
+		for airflow, want := range map[bool]Phase{false: tt.yaml, true: tt.airflow} {
+			if got := verdict(&schedule.DAG{AirflowTriggers: airflow}, task, tasks); got != want {
+				t.Errorf("%s after %s and %s, Airflow %v: %s, want %s", tt.when, tt.a, tt.b, airflow, got, want)
+			}
+		}
+	}
+}
+
 // Clearing a failed task runs it and what is behind it, nothing else; its retries begin anew.
 func TestClear(t *testing.T) {
 	b := New()

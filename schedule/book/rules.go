@@ -39,7 +39,6 @@ func given(condition bool, p Phase) Phase {
 }
 
 // applyRule returns what a trigger rule of Airflow 3 makes of the upstream instances, of which some are setups.
-// It differs from verdict, whose answers are part of older logs, in one_done and all_done_min_one_success.
 func applyRule(rule schedule.Trigger, all, setups tally) Phase {
 	succeeded, skipped, failed := all.succeeded > 0, all.skipped > 0, all.anyFailed()
 	var early, atEnd Phase // whether or not instances are open, and once none is

@@ -27,7 +27,7 @@ func (s *State) settle(r *Run, at int64) {
 		if t.Phase != Waiting {
 			continue
 		}
-		p := verdict(&d, r.Tasks)
+		p := verdict(def, &d, r.Tasks)
 		if left := leftOut(def, r, d.Name); left {
 			p = Skipped
 		}
@@ -49,65 +49,27 @@ func (s *State) settle(r *Run, at int64) {
 }
 
 // verdict tells what a task that waits is to do, by the phases of those before it.
-func verdict(d *schedule.Task, tasks map[string]*Task) Phase {
-	var won, failed, skipped, open int
-	for _, name := range d.After {
-		switch p := tasks[name].Phase; {
-		case tasks[name].Absent:
-			open++
-		case p == Succeeded:
-			won++
-		case isFailure(p):
-			failed++
-		case p == Skipped:
-			skipped++
-		default:
-			open++
-		}
-	}
+func verdict(def *schedule.DAG, d *schedule.Task, tasks map[string]*Task) Phase {
 	if len(d.After) == 0 {
 		return Ready
 	}
-	first := func(cases ...Phase) Phase { // the first that is said
-		for _, p := range cases {
-			if p != "" {
-				return p
-			}
+	var all tally
+	for _, name := range d.After {
+		if t := tasks[name]; t.Absent {
+			all.open++
+		} else {
+			all.count(t.Phase)
 		}
-		return Waiting
 	}
-	when := func(is bool, p Phase) Phase {
-		if is {
-			return p
-		}
-		return ""
+	// Two rules of YAML DAGs have a meaning of their own, which Airflow's rule gives if the tally is adjusted.
+	switch {
+	case def.AirflowTriggers:
+	case d.When == schedule.OneDone:
+		all.failed += all.upstreamFailed
+	case d.When == schedule.AllDoneOne && (all.open+all.succeeded > 0 || all.anyFailed()):
+		all.skipped = 0
 	}
-	done := open == 0
-	switch d.When {
-	case schedule.Always:
-		return Ready
-	case schedule.AllDone:
-		return first(when(done, Ready))
-	case schedule.AllFailed:
-		return first(when(won+skipped > 0, Skipped), when(done, Ready))
-	case schedule.AllSkipped:
-		return first(when(won+failed > 0, Skipped), when(done, Ready))
-	case schedule.OneSucceeded:
-		return first(when(won > 0, Ready), when(done && failed > 0, UpstreamFailed), when(done, Skipped))
-	case schedule.OneFailed:
-		return first(when(failed > 0, Ready), when(done, Skipped))
-	case schedule.OneDone:
-		return first(when(won+failed > 0, Ready), when(done, Skipped))
-	case schedule.NoneFailed:
-		return first(when(failed > 0, UpstreamFailed), when(done, Ready))
-	case schedule.NoneSkipped:
-		return first(when(skipped > 0, Skipped), when(done, Ready))
-	case schedule.OneOfAll:
-		return first(when(failed > 0, UpstreamFailed), when(done && won > 0, Ready), when(done, Skipped))
-	case schedule.AllDoneOne:
-		return first(when(done && won > 0, Ready), when(done && failed > 0, UpstreamFailed), when(done, Skipped))
-	}
-	return first(when(failed > 0, UpstreamFailed), when(skipped > 0, Skipped), when(done, Ready))
+	return applyRule(d.When, all, tally{})
 }
 
 // leftOut tells whether a task before this one chose others to go on with.

@@ -24,6 +24,9 @@ type DAG struct {
 	// Airflow makes runs follow Airflow's rules: only the tasks without downstream tasks decide whether
 	// a run succeeded, and a mapped task's items without a result are left out when another maps over it.
 	Airflow bool `json:"airflow,omitempty"`
+	// AirflowTriggers gives one_done and all_done_min_one_success Airflow's meaning in a DAG without SDK. It is set only
+	// if a task has one of them.
+	AirflowTriggers bool `json:"airflow_triggers,omitempty" since:"23"`
 	// Files are what the processes of tasks find in their folder: text by name when a DAG is
 	// submitted, the hash of that text once it is kept.
 	Files map[string]string `json:"files,omitempty"`

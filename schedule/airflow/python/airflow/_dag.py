@@ -407,8 +407,6 @@ class BaseOperator(Node, metaclass=_Operators):
             self.trigger_rule = TriggerRule(old.get(trigger_rule, trigger_rule))
         except ValueError:
             fault("%s: Weir does not know trigger_rule=%r" % (self.task_id, trigger_rule))
-        if trigger_rule == TriggerRule.ALL_DONE_MIN_ONE_SUCCESS:
-            fault("%s: the stand-in lacks the trigger rule all_done_min_one_success: install Airflow 3.2 or 3.3" % self.task_id)
         self.params = dict(params or {})
         self.do_xcom_push, self.multiple_outputs = do_xcom_push, multiple_outputs
         self.outlets = outlets if isinstance(outlets, (list, tuple)) else [outlets] if outlets else []
