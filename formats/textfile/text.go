@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"bytes"
 	"compress/bzip2"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -45,6 +46,7 @@ type Text struct {
 	in      io.Reader         // of a text that is not plain
 	free    func()
 	at      int64 // offset that Read is at
+	limit   int64 // of the unpacked bytes that are read; 0: none
 }
 
 // A File is what a text is read from.
@@ -204,6 +206,9 @@ func (t *Text) restart() error {
 			return t.cut(err)
 		}
 	}
+	if t.limit > 0 {
+		in = io.LimitReader(in, t.limit)
+	}
 	b := bufio.NewReaderSize(in, 64<<10)
 	head, err := b.Peek(markBytes)
 	if err != nil && !errors.Is(err, io.EOF) && len(head) == 0 {
@@ -299,25 +304,38 @@ func (t *Text) Read(p []byte) (n int, err error) {
 	return n, err
 }
 
-// Decoded returns the offset in the text of what is at byte raw of the file, for
-// positions that counted the file's bytes.
+// Decoded returns the offset in the text of what is at byte raw of the unpacked file. Within JSON that is converted to
+// lines, it is the start of the first value that does not end before that byte. SeekTo must follow.
 func (t *Text) Decoded(raw int64) (int64, error) {
 	if t.Plain || raw == 0 {
 		return raw, nil
 	}
-	if t.Packed {
-		return 0, errors.New("it is packed, and was read as if it were not")
+	t.release()
+	t.limit = raw
+	var at int64
+	lines := bufio.NewReader(t)
+	rest, err := lines.ReadBytes('\n')
+	for ; err == nil; rest, err = lines.ReadBytes('\n') {
+		at += int64(len(rest))
 	}
-	head := make([]byte, markBytes)
-	n, err := t.file.ReadAt(head, 0)
-	if err != nil && !errors.Is(err, io.EOF) {
+	t.release()
+	t.limit = 0
+	switch {
+	case !errors.Is(err, io.EOF) && !errors.Is(err, ErrCut):
+		return 0, err
+	case t.convert != nil && !json.Valid(rest):
+		return at, nil
+	case t.convert == nil && !bytes.HasSuffix(rest, []byte("\ufffd")): // that is half of a line break in UTF-16
+		return at + int64(len(rest)), nil
+	}
+	if err := t.SeekTo(at); err != nil {
 		return 0, err
 	}
-	e, mark := t.encodingOf(head[:n])
-	if raw <= int64(mark) {
-		return 0, nil
+	line, err := bufio.NewReader(t).ReadBytes('\n')
+	if errors.Is(err, io.EOF) || errors.Is(err, ErrCut) {
+		err = nil
 	}
-	return io.Copy(io.Discard, e.NewDecoder().Reader(io.NewSectionReader(t.file, int64(mark), raw-int64(mark))))
+	return at + int64(len(line)), err
 }
 
 // Size returns the bytes that the file has now.

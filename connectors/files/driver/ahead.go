@@ -48,7 +48,7 @@ type chunk struct {
 	values []avro.Value  // likewise
 	row    int           // of batch or values: the first that was not handed out
 	at     int64         // offset of data in the text
-	line   int64         // lines before it; -1: unknown
+	line   int64         // lines before it, if it has rows
 	end    int64         // with a fault: offset behind what it is about
 	fault  error
 	last   bool // the file had no more
@@ -234,11 +234,7 @@ func (v *visit) run() error {
 	if v.rowJSON != nil {
 		return v.batches(file)
 	}
-	options := v.form
-	options.AnyBytes = options.AnyBytes && !v.split.decoded
-	if options.AnyBytes { // an older release may have begun to read its lines
-		options.JSON = textfile.Lines
-	}
+	options := v.textOptions()
 	text, err := textfile.New(file, options.Encoding, options.AnyBytes)
 	if errors.Is(err, textfile.ErrKind) {
 		return v.fault(err, true)
@@ -373,7 +369,7 @@ func (v *visit) fault(err error, counts bool) error {
 		if v.after == afterDelete {
 			v.env.Log.Warn("files source: a damaged file is not deleted: replace or remove it", "path", v.split.path, "error", err)
 		}
-		if e := v.put(chunk{split: v.split, at: v.at, line: -1, end: v.at, fault: err}); e != nil {
+		if e := v.put(chunk{split: v.split, at: v.at, end: v.at, fault: err}); e != nil {
 			return e
 		}
 	}
@@ -408,7 +404,7 @@ func (v *visit) compare() error {
 		return errAnew
 	case int64(got) == n || isEnd(around[n-1]) || isEnd(around[n]):
 		return v.text.SeekTo(v.at)
-	case s.before.n == 0 && s.again: // an older release read it, perhaps other content
+	case s.before.n == 0 && s.again: // without a checksum, it may have had other content
 		return errAnew
 	}
 	if s.before.n == 0 {

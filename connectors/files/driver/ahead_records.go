@@ -155,8 +155,8 @@ func (v *visit) putChunk(data []byte, quotes bool, reuse func()) error {
 	v.before = endOf(data)
 	c.lines = v.plainLines(data)
 	if c.lines != nil {
-		v.line, c.reuse = after(v.line, int64(len(c.lines))), reuse
-	} else if v.line >= 0 {
+		v.line, c.reuse = v.line+int64(len(c.lines)), reuse
+	} else {
 		v.line += count(data, v.rows.form.End)
 	}
 	return v.put(c)
@@ -175,9 +175,7 @@ func (v *visit) putFault(begin []byte, n int64, why error) error {
 	c := chunk{split: v.split, rows: v.rows, data: begin, at: v.at, line: v.line, end: v.at + n, fault: why}
 	v.at += n
 	v.before = mark{}
-	if v.line >= 0 {
-		v.line++
-	}
+	v.line++
 	return v.put(c)
 }
 

@@ -82,7 +82,7 @@ func (r *reader) readColumns(d spec.Decoding, declared string) error {
 	r.columns, c.rules.Zone, c.rules.Base64 = c, sqlformat.Zone(d.Zone), true
 	if d.CSV != nil {
 		r.form = sqlformat.CSVOptions(d.CSV, r.form)
-		r.form.AnyBytes, r.decodes = true, true // older releases counted undecoded bytes
+		r.form.AnyBytes, r.decodes = true, true
 		return nil
 	}
 	if err := json.Unmarshal([]byte(declared), c.schema); err != nil {

@@ -62,7 +62,10 @@ func TestJSONFraming(t *testing.T) {
 	for _, tt := range []struct{ name, text, at, want string }{
 		{"an array", "[\n{\"a\":1},\n{\"a\":2}]\n", "", `{"a":1}|{"a":2}`},
 		{"resumed", "[\n{\"a\":1},\n{\"a\":2}]\n", `{"next":8,"line":2,"text":true,"decoded":true}`, `{"a":2}`},
-		{"begun as lines", "[\n{\"a\":1},\n{\"a\":2}]\n", `{"next":11,"line":3,"text":true}`, `{"a":2}]`},
+		{"begun as lines", "[\n{\"a\":1},\n{\"a\":2}]\n", `{"next":11,"line":3,"text":true}`, `{"a":2}`},
+		{"begun as lines, within a value", "[{\n\"a\":1},{\n\"a\":2}]", `{"next":12,"line":3,"text":true}`, `{ "a":2}`},
+		{"begun as lines, before a comma", "[\n{\"a\":1}\n,{\"a\":2}]", `{"next":10,"line":3,"text":true}`, `{"a":2}`},
+		{"begun as lines of UTF-16", "\xff\xfe1\x00\n\x002\x00\n\x00", `{"next":5,"line":2,"text":true}`, `2`},
 		{"a cut first line", "{\"a\":\n{\"a\":2}\n", "", `{"a":|{"a":2}`},
 		{"an array among lines", "[{}]\n{\"a\":2}\n", "", `[{}]|{"a":2}`},
 	} {

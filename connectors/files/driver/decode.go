@@ -60,7 +60,7 @@ func (r *reader) Place(split int) string {
 	s := r.splits[split]
 	line := s.line
 	if r.unended {
-		line = after(line, 1)
+		line++
 	}
 	if line > 0 {
 		return fmt.Sprintf("%s line %d", s.path, line) + r.env.SkipHint(s.path, line)
@@ -105,20 +105,13 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	case h.fault == nil:
 		s.next, s.line, s.ended = 0, 0, mark{}
 	case h.rows != nil:
-		s.next, s.line, s.ended = h.end, after(h.line, 1), mark{}
+		s.next, s.line, s.ended = h.end, h.line+1, mark{}
 	}
 	if h.fault == nil || h.rows != nil {
 		s.of = h.file
 	}
 	r.head = chunk{}
 	return nil
-}
-
-func after(line, n int64) int64 {
-	if line < 0 {
-		return line
-	}
-	return line + n
 }
 
 // decode appends up to most rows of the head to b.
@@ -165,7 +158,6 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 			n++
 		}
 		switch {
-		case line < 0:
 		case form.Separator != 0:
 			line += count(data[:whole], form.End)
 		case data[whole-1] == form.End:
@@ -234,7 +226,7 @@ func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi
 		why = fmt.Errorf("%w: records stand one a line, without the brackets of an array: weir sql \"select * from 'FILE'\" -o json writes them so", why)
 	}
 	where, hint, line := fmt.Sprintf("at byte %d", at), "", int64(0)
-	if h.line >= 0 && h.rows != nil {
+	if h.rows != nil {
 		line = h.line + 1
 		if at > h.at {
 			line += count(h.data[:at-h.at], h.rows.form.End)

@@ -1,6 +1,8 @@
 package driver
 
 import (
+	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -52,8 +54,20 @@ func TestEncodingOfRawRows(t *testing.T) {
 	if rest, _ := read(at, 9); first != "Köln" || rest != "Zürich Bern" {
 		t.Errorf("got %q, then %q", first, rest)
 	}
-	old := []dataflow.SplitState{{Split: path, Position: []byte(`{"next":12,"size":17,"line":3,"text":true}`)}}
-	if rest, _ := read(old, 9); rest != "Bern" {
-		t.Errorf("after an old position: %q", rest)
+	sum := crc32.ChecksumIEEE([]byte("K\xf6ln\n"))
+	for old, want := range map[string]string{
+		`{"next":12,"size":17,"line":3,"text":true}`:                                   "Bern",
+		`{"next":5,"size":17,"line":2,"text":true}`:                                    "Zürich Bern",
+		`{"next":5,"size":17,"line":0,"text":true}`:                                    "Zürich Bern",
+		`{"next":6,"size":17,"line":0,"text":true,"decoded":true}`:                     "Zürich Bern",
+		`{"next":5,"size":17}`:                                                         "Zürich Bern",
+		fmt.Sprintf(`{"next":5,"size":5,"line":2,"text":true,"of":5,"sum":%d}`, sum):   "Zürich Bern",
+		fmt.Sprintf(`{"next":5,"size":5,"line":2,"text":true,"of":5,"sum":%d}`, sum+1): "", // it was overwritten
+	} {
+		rest, at := read([]dataflow.SplitState{{Split: path, Position: []byte(old)}}, 9)
+		now := string(at[0].Position)
+		if rest != want || want != "" && !strings.HasPrefix(now, `{"next":19,"size":17,"line":4,"text":true`) {
+			t.Errorf("after %s: %q, and then the position %s", old, rest, now)
+		}
 	}
 }

@@ -47,7 +47,7 @@ func (r *reader) handOutLines(b spi.Batch, most int) int {
 	for i, length := range h.lines[:n] {
 		to := &records[i]
 		to.Value, to.Split, to.Offset = data[:length-1:length-1], h.path, line+1
-		data, line = data[length:], after(line, 1)
+		data, line = data[length:], line+1
 	}
 	h.lines = h.lines[n:]
 	r.skipTo(data, line)

@@ -35,9 +35,6 @@ func (v *visit) readByRows(size int64, queue func() error) error {
 	s := v.split
 	v.size, v.at, v.line, v.rows = size, s.from, s.fromLine, &rows{described: map[*avro.Type][]spec.Header{}}
 	v.rows.headers = v.headers
-	if v.line < 0 {
-		return v.fault(errors.New("an older release began to read it, and did not count its rows"), true)
-	}
 	switch err := queue(); {
 	case err == nil:
 		return v.leave(v.size, false)

@@ -19,7 +19,7 @@ import (
 type position struct {
 	Next int64 `json:"next"`           // offset behind the last record
 	Size int64 `json:"size"`           // bytes of the file
-	Line int64 `json:"line"`           // lines before Next, plus 1; 0: unknown
+	Line int64 `json:"line"`           // lines before Next, plus 1
 	Text bool  `json:"text"`           // always set: see migrate.FilesPosition
 	Done bool  `json:"done"`           // nothing was left
 	More bool  `json:"more,omitempty"` // the job was looking for more files
@@ -49,12 +49,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 	names := r.names(states)
 	for _, st := range states {
 		path, owned := cmp.Or(names[st.Split], st.Split), spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism)
-		stored, err := migrate.FilesPosition(st.Position, func(at int64) (int64, error) {
-			if !owned || at == 0 {
-				return at, nil
-			}
-			return r.textOffset(path, at)
-		})
+		stored, err := migrate.FilesPosition(st.Position, r.restoredFile(path, owned))
 		if err != nil {
 			return fmt.Errorf("%s: cannot resume within %s: %w", sourceWho, path, err)
 		}
@@ -63,7 +58,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		if p.Next == withinRows && r.countsRows() {
 			p.Next = p.Line - 1
 		}
-		if err != nil || p.Next < 0 || !p.Text {
+		if err != nil || p.Next < 0 || p.Line < 1 || !p.Text {
 			return fmt.Errorf("%s: restored state of split %q is damaged: %q", sourceWho, st.Split, st.Position)
 		}
 		r.lastPass = max(r.lastPass, p.Pass)
@@ -103,10 +98,6 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.stamp, s.overwritten = stamp{p.Size, p.Listed, p.Tag}, p.Resent
-		s.undecoded = r.decodes && !p.Decoded && p.Next > 0
-		if s.undecoded && !done && r.form.Encoding != "" {
-			r.env.Log.Warn("files source: an older release began this file without applying the option encoding, and its rest is read the same way", "path", path)
-		}
 		if again {
 			s.done, s.again = false, true
 		}
@@ -116,21 +107,34 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 	return nil
 }
 
-// textOffset returns the offset in the text of a file of one of its bytes. It leaves a missing file to restore.
-func (r *reader) textOffset(path string, at int64) (int64, error) {
-	file, err := r.disk.Open(path)
-	if errors.Is(err, fs.ErrNotExist) {
-		return at, nil
+// restoredFile describes a file to the migration of its position. What is wrong with the file is left to restore and to
+// the visit, which follow the policy for bad records.
+func (r *reader) restoredFile(path string, owned bool) migrate.SourceFile {
+	_, inStore := r.disk.(*objects)
+	f := migrate.SourceFile{Decodes: r.decodes, MayGrow: r.form.Encoding != "" || r.watch > 0 && !inStore}
+	f.Open = func(decode bool) (*migrate.FileText, error) {
+		if !owned || r.content != "text" { // the text of other content has always been counted in the same way
+			return nil, nil
+		}
+		file, err := r.disk.Open(path)
+		var text *textfile.Text
+		if err == nil {
+			text, err = textfile.New(file, r.form.Encoding, r.textOptions().AnyBytes || !decode)
+		}
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, textfile.ErrKind) {
+			return nil, nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if decode {
+			_, _, _ = text.Form(r.textOptions()) // only so that a JSON array is converted to lines
+		}
+		return &migrate.FileText{
+			ReadCloser: text, Plain: text.Plain, Packed: text.Packed, SeekTo: text.SeekTo, Decoded: text.Decoded,
+		}, nil
 	}
-	if err != nil {
-		return 0, err
-	}
-	text, err := textfile.New(file, r.form.Encoding, r.form.AnyBytes)
-	if err != nil {
-		return 0, err
-	}
-	defer text.Close()
-	return text.Decoded(at)
+	return f
 }
 
 // Snapshot returns the position in every file owned.
@@ -141,19 +145,19 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 	out := make([]dataflow.SplitState, 0, len(r.splits))
 	for _, s := range r.splits {
 		if !s.gone && !s.lost {
-			out = append(out, dataflow.SplitState{Split: s.path, Position: s.position(r.watch > 0, r.after != afterKeep, r.countsRows(), r.lastPass)})
+			out = append(out, dataflow.SplitState{Split: s.path, Position: r.position(s)})
 		}
 	}
 	return out
 }
 
-func (s *split) position(more, goes, byRows bool, pass int64) []byte {
-	text, next := "", s.next
-	if more {
+func (r *reader) position(s *split) []byte {
+	text, next, goes := "", s.next, r.after != afterKeep
+	if r.watch > 0 {
 		text = `,"more":true`
 	}
-	if pass != 0 {
-		text += fmt.Sprintf(`,"pass":%d`, pass)
+	if r.lastPass != 0 {
+		text += fmt.Sprintf(`,"pass":%d`, r.lastPass)
 	}
 	text += `,"text":true`
 	if s.damaged && goes {
@@ -165,7 +169,7 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 	if !goes && s.stamp.size == s.size {
 		text += fmt.Sprintf(`,"listed":%d,"tag":%d`, s.stamp.mod, s.stamp.tag)
 	}
-	if s.decoded {
+	if r.decodes {
 		text += `,"decoded":true`
 	}
 	if s.done && !s.pending {
@@ -176,7 +180,7 @@ func (s *split) position(more, goes, byRows bool, pass int64) []byte {
 				text += `,"held":true`
 			}
 		}
-	} else if byRows && next > 0 {
+	} else if r.countsRows() && next > 0 {
 		next = withinRows
 	} else if s.ended.n > 0 {
 		text += fmt.Sprintf(`,"of":%d,"sum":%d`, s.ended.n, s.ended.sum)

@@ -65,15 +65,12 @@ func (Source) Passed(at dataflow.SplitState, line int64) (bool, error) {
 	if p.Done && !p.More { // a file that is watched may still grow
 		return true, nil
 	}
-	if p.Line == 0 && p.Next > 0 {
-		return false, fmt.Errorf("the line numbers of %s are unknown, because an older release began to read it", at.Split)
-	}
 	return line < p.Line, nil
 }
 
 // skips reports whether a user has named a record of a chunk, which follows a number of lines.
 func (r *reader) skips(h *chunk, lines int64, record []byte) bool {
-	return lines >= 0 && r.env.Skips.Any() && r.skip(h, lines+1, lines+1+count(record, h.rows.form.End), record)
+	return r.env.Skips.Any() && r.skip(h, lines+1, lines+1+count(record, h.rows.form.End), record)
 }
 
 // skip is spi.Env.Skip, which logs the record unless that is of an erased person.

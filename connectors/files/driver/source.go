@@ -269,6 +269,16 @@ func (r *reader) codec(columns string) (err error) {
 	return err
 }
 
+// textOptions returns the options with which a file is opened.
+func (r *reader) textOptions() textfile.Options {
+	options := r.form
+	options.AnyBytes = options.AnyBytes && !r.decodes
+	if options.AnyBytes {
+		options.JSON = textfile.Lines
+	}
+	return options
+}
+
 // A split is one file. What stands first belongs to the turn, the rest to the
 // goroutine that reads; the reader's mu guards both.
 type split struct {
@@ -283,13 +293,10 @@ type split struct {
 	gone    bool        // it went
 	lost    bool        // another file took its name: it goes when what was read of it is handed out
 	next    int64       // offset in the text after the last record handed out
-	line    int64       // lines before next; -1: unknown
+	line    int64       // lines before next
 	done    bool        // all that was there has been handed out
 	ended   mark        // of the text before next, if the file ended there when it was read
 	of      samefile.ID // the file that next counts in, where another one may take its place; zero: id
-
-	decoded   bool // the reader decodes its bytes
-	undecoded bool // an older release began to read it and ignored the encoding, so its offsets count undecoded bytes
 
 	listed uint64 // inode number in the listing that size is from; 0: unknown
 	stamp  stamp  // in the last listing
@@ -340,7 +347,7 @@ type reader struct {
 	rowJSON  spi.Codec       // not nil: the rows are record.Rows, with the columns of Parquet files
 	spaces   bool            // a line of spaces holds nothing
 	shares   bool            // records point into their chunk, which is safe because no state keeps a spec.Record
-	decodes  bool            // the text is converted to UTF-8, although older releases read its bytes
+	decodes  bool            // the text is converted to UTF-8, although the rows are bytes
 	maxLine  int
 	after    string // what becomes of files that were read
 	moveTo   string
@@ -390,7 +397,6 @@ type task struct {
 
 // take makes a file one of ours, and reads it unless it is done.
 func (r *reader) take(s *split) {
-	s.decoded = r.decodes && !s.undecoded
 	s.at, r.known[s.path] = len(r.splits), s
 	if !s.done {
 		s.queued = true

@@ -113,7 +113,6 @@ func (v *visit) anew() error {
 	s := v.split
 	v.mu.Lock()
 	s.from, s.fromLine, s.before, s.again = 0, 0, mark{}, false
-	s.decoded = v.decodes
 	v.reportResent(s)
 	v.mu.Unlock()
 	if err := v.put(chunk{split: s}); err != nil {
