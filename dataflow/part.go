@@ -57,6 +57,8 @@ type OpState struct {
 	// Unmatched is how many retractions have found no row since the operator's state was empty. It keeps a wrong
 	// result visible after a restart, and a restore is correct without it.
 	Unmatched int64 `json:"unmatched,omitempty"`
+	// Layout is the number of the layout that all keys of the operator have in this part; 0: none is known.
+	Layout int `json:"layout,omitempty"`
 	// Shared is what the subtask stores of the state that Operator.Shares names.
 	Shared SharedState `json:"shared,omitzero"`
 }

@@ -68,6 +68,8 @@ type opSpec struct {
 	// KindOp.
 	runner func(sides *kernel.Sides) (spi.Runner, error)
 	source func() (spi.SourceRunner, error) // set for KindSource
+
+	loads bool // it takes OnLoad
 }
 
 // An output is one output port: port 0 is the main output, the others have tags.

@@ -88,6 +88,9 @@ type KeyedSpec[S, In, Out any] struct {
 	Expires bool                              // the processor calls Keys.SetExpiry
 	Uses    []Use                             // its state handles and tags
 
+	// Conversion converts restored keys of an earlier layout. It may be zero.
+	Conversion Conversion
+
 	// OptionalOutput allows that only its side outputs are read.
 	OptionalOutput bool
 
@@ -168,7 +171,7 @@ func (spec KeyedSpec[S, In, Out]) add(g *Graph, name string, ins []*edge,
 	}
 	of := kernel.BlockSpec{State: reflect.TypeFor[S](), Out: kernel.RowsOf[Out](), Clocked: spec.Clocked}
 	timers := timerKinds{expiry: spec.Expires || spec.Clocked, event: spec.Timers, processing: spec.ProcessingTimers}
-	var err error
+	err := spec.Conversion.addTo(&of)
 	if spec.NewSorter != nil {
 		of.NewSorter = spec.newSorter
 		if right != nil || timers != (timerKinds{}) {
@@ -196,6 +199,7 @@ func (g *Graph) addKeyedProcess(name string, ins []*edge, of kernel.BlockSpec, b
 		in := e.keyedIn(name)
 		op.ins, of.Keys = append(op.ins, in), append(of.Keys, in.keys)
 	}
+	of.Loaded = op.onLoad(g, of.State, uses)
 	err := kernel.CheckActor(reflect.PointerTo(of.State))
 	if bind == nil {
 		err = errors.Join(err, errors.New("it has no processor: set KeyedSpec.New"))

@@ -332,11 +332,13 @@ func (g *Graph) addWindowed(in *edge, name string, w Window, spec kernel.WindowS
 	if c := w.calendar; c != nil {
 		spec.Size, spec.Slide, spec.Cut, spec.WindowEnd, spec.CutStep = 0, 0, c.Starts, c.End, c.Slice
 	}
+	spec.Loaded = op.onLoad(g, spec.Acc(), uses)
 	combined := false
 	for _, u := range uses {
+		_, loads := u.(loadUse)
 		if _, ok := u.(combineUse); ok {
 			combined = true
-		} else if !addLate(&spec, u, op.ins[0].elem) {
+		} else if !loads && !addLate(&spec, u, op.ins[0].elem) {
 			g.fault("operator %q is given %s, which a window operator has no use for: list LateTo of a tag of %v", name, useName(u), op.ins[0].elem)
 		}
 	}

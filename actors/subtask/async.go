@@ -46,6 +46,7 @@ func (o *op) finishOpen() error {
 	if r, ok := o.cfg.Runner.(spi.Deferrer); ok {
 		o.m.deferral = deferral{head: o, runner: r}
 	}
+	o.beginConverting()
 	// An operator that already holds results emits them before it takes rows.
 	if r, ok := o.cfg.Runner.(spi.Releaser); ok && r.Holding() {
 		o.m.releasing, o.m.changed = o, true

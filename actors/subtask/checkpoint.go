@@ -272,6 +272,9 @@ func (m *Machine) takeSnapshot() {
 		if o.cfg.Runner != nil {
 			st.Extra = o.cfg.Runner.Extra()
 		}
+		if r, ok := o.cfg.Runner.(spi.Converter); ok {
+			st.Layout = r.Layout()
+		}
 		if r, ok := o.cfg.Runner.(spi.Sharer); ok {
 			st.Shared = dataflow.SharedState{Name: o.cfg.Shares, Data: r.Shared()}
 		}

@@ -109,6 +109,7 @@ type Op struct {
 	Watermark int64                 // dataflow.MinTime on a fresh start
 	Target    int64                 // a higher watermark to reach before the first row; 0: none
 	Extra     []byte                // operator state that is not keyed; see spi.Runner.Extra
+	Layout    int                   // the lowest restored dataflow.OpState.Layout
 	Loose     [][]byte              // its share of the rows whose asynchronous calls were in flight
 	Writers   map[int][]byte        // of a sink: the states of all previous writers, by subtask
 	Marks     map[string]int64      // of a source: the watermarks of all splits, of all subtasks

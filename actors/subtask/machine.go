@@ -72,6 +72,7 @@ type Machine struct {
 	hasAsyncResults    bool // some operator has results of asynchronous calls to emit
 	otherWorkFirst     bool // the last step emitted such results, and more are waiting
 	releasing          *op  // the operator that is emitting results that it held back; nil: none
+	converting         *op  // the operator whose restored state is being converted; nil: none
 	memoryStalled      bool // no input is read, because dirty state exceeds the budget; see memory.go
 
 	diversion *diversion // nil unless rows of key groups in transit are diverted
@@ -351,6 +352,9 @@ func (m *Machine) doOtherWork() bool {
 	if !m.drain() {
 		return m.madeProgress // rows wait for room, and nothing may overtake them
 	}
+	if m.converting != nil {
+		return m.convertState(m.converting)
+	}
 	if m.releasing != nil {
 		return m.releaseHeld(m.releasing)
 	}
@@ -453,7 +457,7 @@ func (m *Machine) isDrained() bool {
 // blocked reports, after a step without progress, whether work is waiting. The subtask is then backpressured.
 func (m *Machine) blocked() bool {
 	if !m.isDrained() || m.src != nil && m.src.backpressured || m.hasPendingWatermark() ||
-		m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
+		m.converting != nil || m.releasing != nil || m.advancingClock || m.deferral.needsPass() {
 		return true
 	}
 	for i, in := range m.ins {

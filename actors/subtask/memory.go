@@ -56,7 +56,7 @@ func (m *Machine) enforceMemoryBudget() {
 	m.memoryBytes, m.dirtyBytes = total, dirty
 	// A checkpoint that is about to be taken writes the dirty state anyway, and would have to wait for a spill.
 	snapshotSoon := m.dueEpoch != 0 && !m.sourceDelaysBarrier() && !m.advancingClock &&
-		!m.awaitsTimers() && !m.deferral.hasRows()
+		!m.awaitsTimers() && !m.deferral.hasRows() && m.converting == nil
 	if dirty > m.cfg.MemoryBudget/2 && m.pending == nil && m.incoming == nil && m.cfg.Store != nil &&
 		!snapshotSoon && !m.paused() {
 		m.spill()

@@ -36,11 +36,16 @@ type moveWorld struct {
 	files  fake.World
 	counts map[int64]int // as the newest row of each key found it
 	fired  int
+
+	operator func(stream.Keyed[int64, int64]) stream.Stream[int64] // in place of the tallies; may be nil
 }
 
 const moveKeys = 400
 
 func (w *moveWorld) build(rows stream.Keyed[int64, int64]) stream.Stream[int64] {
+	if w.operator != nil {
+		return w.operator(rows)
+	}
 	return stream.Actors(rows, "op", func() *tally { return &tally{w: w} })
 }
 

@@ -19,6 +19,7 @@ import (
 //	source positions, sink states   every subtask gets all of them, and the connector picks its own
 //	watermark                       the minimum over the previous subtasks
 //	target watermark (keyed only)   the maximum, which must be reached before the first row
+//	layout of keyed state           the minimum
 //	rows of asynchronous calls      previous subtask i goes to subtask i mod parallelism
 //	other operator state (Extra)    to the same index, or to all subtasks if only subtask 0 had any
 //	shared state                    matched by its own name, and every subtask gets all of it
@@ -218,7 +219,7 @@ func (w priorStates) restore(t *Topology, chain *dataflow.Chain, i, index int) (
 			c.Unmatched = w.unmatched()
 		}
 		if op.Keyed {
-			c.Target = w.target()
+			c.Target, c.Layout = w.target(), w.layout()
 		}
 		if op.Type == spi.RetimerType {
 			w.restoreRetimer(&c, index)
@@ -271,6 +272,16 @@ func (w priorStates) unmatched() (n int64) {
 		n += f.state.Unmatched
 	}
 	return max(n, 0)
+}
+
+// layout returns the layout that the keys of all subtasks have at least.
+func (w priorStates) layout() (least int) {
+	for i, f := range w {
+		if i == 0 || f.state.Layout < least {
+			least = f.state.Layout
+		}
+	}
+	return least
 }
 
 // watermark returns the watermark that all subtasks had reached.

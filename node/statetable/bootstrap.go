@@ -126,7 +126,9 @@ func (b *Bootstrap) replace(l *load, def *dataflow.Operator) (err error) {
 		return err
 	}
 	for i := range m.Parts {
-		if _, ran := m.Parts[i].Operators[def.Name]; ran {
+		if st, ran := m.Parts[i].Operators[def.Name]; ran {
+			st.Layout = 0 // the table may have been exported from an earlier one
+			m.Parts[i].Operators[def.Name] = st
 			m.Parts[i].Files = nil // a keyed operator is the only one in its chain that has rows
 		}
 	}

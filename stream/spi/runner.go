@@ -129,6 +129,16 @@ type Mover interface {
 	Shed() (done bool)
 }
 
+// A Converter is a Runner whose stored keys may have an earlier layout than it knows.
+type Converter interface {
+	Runner
+	// Layout returns the number of the layout that it knows; 0: there has never been another.
+	Layout() int
+	// Convert converts some more keys, and emits nothing. Unless all restored state is known to have that layout, it is
+	// called right after Open or Regroup until it is done. In between, the host may only freeze and evict.
+	Convert() (done bool, err error)
+}
+
 // Frozen are the rows that were dirty at a freeze.
 type Frozen interface {
 	// Drops lists the key ranges [From, To) that were dropped as a whole; they apply

@@ -235,6 +235,9 @@ func (h *Harness) open(t *task, former []taskState, rescaled bool) {
 	if err != nil {
 		t.fail("open", err)
 	}
+	if r, ok := t.runner.(spi.Converter); ok && r.Layout() > 0 {
+		t.until("convert", r.Convert)
+	}
 	if !rescaled {
 		return
 	}

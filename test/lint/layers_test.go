@@ -13,6 +13,9 @@ type layer struct {
 }
 
 func topFolder(dir string) string {
+	if dir == sqlMigrations {
+		return "sql"
+	}
 	top, _, _ := strings.Cut(dir, "/")
 	return top
 }

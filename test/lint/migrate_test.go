@@ -16,6 +16,9 @@ var restorers = map[string]string{
 	"project/change":          "the definitions of the views in a checkpoint",
 	"project/sqljob":          "the members and the text of a stored SQL job",
 	"sql":                     "the definition of a materialized view",
+	"sql/exec/aggregate":      "groups, and the windows of flows",
+	"sql/exec/join":           "the rows of timed joins and range joins",
+	"sql/exec/order":          "the rows that wait to be sorted",
 	"sql/internal/lake":       "the query of a stored view",
 	"sql/internal/matview":    "the types of a view with a schedule",
 	"sql/internal/verify":     "the values of a view that an earlier planner has planned",
@@ -35,7 +38,8 @@ func TestOnlyRestorersMigrate(t *testing.T) {
 
 func migrationFaults(pkgs []*pkg) (bad []string) {
 	for _, p := range pkgs {
-		switch imports, listed := slices.Contains(p.Imports, module+"/internal/migrate"), restorers[p.dir()] != ""; {
+		imports := slices.ContainsFunc(p.Imports, func(to string) bool { return matches(within("internal/migrate"), to) })
+		switch listed := restorers[p.dir()] != ""; {
 		case imports && !listed:
 			bad = append(bad, p.dir()+" imports internal/migrate")
 		case listed && !imports:

@@ -24,6 +24,9 @@ var layers = []layer{
 // aboveItsLayer is the one exception: the test kit for Go jobs runs them on the engine's subtasks.
 const aboveItsLayer = "stream/streamtest"
 
+// sqlMigrations counts as a part of the folder sql, whose state it converts.
+const sqlMigrations = "internal/migrate/sqlstate"
+
 // A restriction narrows what the packages at and below a path may import. Only the one with the longest path applies.
 // Most packages need none.
 type restriction struct {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
 	"github.com/weirstream/weir/stream"
@@ -14,70 +15,46 @@ import (
 // end, and the result of each call. The window aggregates of SQL are in window.go.
 //
 // A flow's key is a text, from which the typed values are not read back. So the accumulator also stores the key's
-// values. The state may have been written by an older version, so each method of totals calls migrate before it reads
-// the state.
+// values.
 
 // totals is the accumulator of one key and window. docs/internals/format/flow.md describes it.
 //
 // Stored: schemas have the name totals and its exported fields. Never rename them.
 type totals struct {
-	By []value // the values of the key columns
+	By []operator.Value // the values of the key columns
 	slots
 	origins
-	Released map[string]releasedTotal `weir:"all"` // only in state that an older version wrote
+	Released sqlstate.WindowTotals `weir:"all"` // nil once it is loaded
 }
 
-// A value is a column.Scalar in the form in which state stores it. For a struct or an array, Text has its binary key.
-//
-// Stored: schemas have the name value and its exported fields. Never rename them.
-type value struct {
-	Kind  int64 // older versions have a uint8 here, and therefore refuse this state
-	Int   int64
-	Real  float64
-	Text  string
-	Hi    int64
-	Lo    uint64
-	Scale int32
-}
-
-func valueAt(v *column.Vector, i int) value {
-	s := column.ScalarAt(v, i)
-	if s.Kind == column.OtherScalar {
-		s.Str = string(v.AppendSortKey(nil, i, column.Order{}))
+// loaded converts an accumulator that an early release has stored.
+func (t *totals) loaded(a *aggregation) {
+	old := t.Released
+	if old == nil {
+		return
 	}
-	return value{int64(s.Kind), s.Int, s.Real, s.Str, s.Decimal.Hi, s.Decimal.Lo, int32(s.Scale)}
-}
-
-func (v value) scalar() column.Scalar {
-	return column.Scalar{Kind: column.ScalarKind(v.Kind), Int: v.Int, Real: v.Real, Str: v.Text, Decimal: column.Decimal{Hi: v.Hi, Lo: v.Lo}, Scale: int(v.Scale)}
-}
-
-// appendTo appends the value to a column. name is the column's name, for the error message.
-func (v value) appendTo(to *column.Vector, name string) error {
-	s := v.scalar()
-	if s.Kind == column.OtherScalar && !to.Type.Primitive() {
-		_, err := to.AppendFromKey(s.Str)
-		return err
+	*t = totals{By: t.By}
+	t.alignToCalls(a)
+	for i, c := range a.calls {
+		sqlstate.ResumeResult(old, c.Name, c.Aggregate, &t.Results[i].Slot, &t.Results[i].Tail)
 	}
-	if !to.AppendScalar(s) {
-		return fmt.Errorf("column %s is %s and cannot hold %s", name, to.Type, s.Text())
-	}
-	return nil
+	sqlstate.WindowOrigins(old,
+		func(source, split string, n, first, last int64) {
+			t.addSplit(splitRange{source, split, n, first, last})
+		},
+		func(source, split string, offset int64) { t.addSample(sampledRow{source, split, offset}) })
 }
 
 // add adds a row of values to the accumulator. The first row also provides the key's values.
 func (t *totals) add(a *aggregation, r Row) {
-	t.migrate(a)
 	keys := r.Batch.Columns[:len(a.keys)]
 	for _, v := range keys[min(len(t.By), len(keys)):] {
-		t.By = append(t.By, valueAt(v, int(r.At)))
+		t.By = append(t.By, operator.ValueAt(v, int(r.At)))
 	}
 	operator.Must(t.update(a, r.Batch.Columns[len(keys):], int(r.At), false))
 }
 
 func (t *totals) merge(a *aggregation, other totals) {
-	t.migrate(a)
-	other.migrate(a)
 	if t.By == nil {
 		t.By = other.By
 	}
@@ -87,7 +64,6 @@ func (t *totals) merge(a *aggregation, other totals) {
 
 // row returns the result row of a window that has closed.
 func (t *totals) row(a *aggregation, p stream.Pane[rowkey.Text]) Row {
-	t.migrate(a)
 	keys := len(a.keys)
 	if len(t.By) != keys {
 		operator.Must(fmt.Errorf("the state of key %s has %d values in its field by, and the window has %d columns there",
@@ -96,7 +72,7 @@ func (t *totals) row(a *aggregation, p stream.Pane[rowkey.Text]) Row {
 	b := column.NewBatch(a.out)
 	b.Len = 1
 	for i, v := range t.By {
-		operator.Must(v.appendTo(b.Columns[i], a.out.Fields[i].Name))
+		operator.Must(v.AppendTo(b.Columns[i], a.out.Fields[i].Name))
 	}
 	b.Columns[keys].AppendLong(p.Start.UnixMicro())
 	b.Columns[keys+1].AppendLong(p.End.UnixMicro())
@@ -114,7 +90,8 @@ func (a *aggregation) flowWindows(values Rows, w stream.Window, late operator.La
 			}
 		},
 		func(t *totals, other totals) { t.merge(a, other) },
-		func(p stream.Pane[rowkey.Text], t totals) Row { return t.row(a, p) }, late.OnLate())
+		func(p stream.Pane[rowkey.Text], t totals) Row { return t.row(a, p) },
+		late.OnLate(), stream.OnLoad(func(t *totals) { t.loaded(a) }))
 	operator.CollectLate(late, results)
 	return results.Keeps(a.signature).KeyColumns(rowkey.TextColumns(a.in, a.keys)...)
 }

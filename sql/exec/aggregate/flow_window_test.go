@@ -126,6 +126,7 @@ func TestReleasedWindowStateResumes(t *testing.T) {
 		t.Fatal(err)
 	}
 	a := salesWindow(t, column.DecimalOf(10, 2), "sales count n", "mean avg price", "revenue sum price", "top max price", "first min shop", "items sum n", "weight sum kg", "new sum n")
+	state.loaded(a)
 	got, from := resultTexts(state, a)
 	if want := "north 2 5.150000 10.30 10.20 north -5 1e+17 NULL"; got != want {
 		t.Errorf("a window that closes at once has %s, want %s", got, want)

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
 	"github.com/weirstream/weir/test/rig/plantest"
 )
@@ -15,8 +16,7 @@ func TestStoredSchemas(t *testing.T) {
 		"22271da4": slots{},
 		"f3fd1720": slot{},
 		"9c8e1bcc": totals{},
-		"6e7bc2b7": value{},
-		"3cce8fda": releasedTotal{},
+		"6e7bc2b7": operator.Value{},
 		"daafcd32": splitRange{},
 		"650800ca": sampledRow{},
 		"7bfbb83d": slicePartial[rowkey.Long, [1]expr.Slot]{},

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
@@ -158,6 +159,11 @@ func groupSpec[In any](u *updating) stream.KeyedSpec[groupState, In, Row] {
 	if u.view != nil {
 		spec.Uses, spec.OptionalOutput = append(spec.Uses, viewEdits), true
 	}
+	if u.needsTails {
+		spec.Uses = append(spec.Uses, stream.OnLoad(func(s *groupState) {
+			s.Tails = sqlstate.GroupTails(s.Tails, len(u.calls))
+		}))
+	}
 	return spec
 }
 
@@ -222,9 +228,9 @@ func (g *grouper) holdGroup(keys groupKeys, i int) (*groupState, error) {
 			slots++
 		}
 		s.Slots, s.Values = make([]expr.Slot, slots), make([]btree.Tree, len(g.sets))
-	}
-	if g.needsTails && len(s.Tails) == 0 { // also in a group of an earlier release, whose sums had none
-		s.Tails = make([]expr.Tail, len(g.calls))
+		if g.needsTails {
+			s.Tails = make([]expr.Tail, len(g.calls))
+		}
 	}
 	row, err := g.appendResult(s)
 	g.before = append(g.before, row)
@@ -256,8 +262,8 @@ func (g *grouper) appendResult(s *groupState) (row int32, err error) {
 
 // settle returns the state of held key i, in which the slot of each floating-point sum alone gives its result.
 //
-// Earlier releases ignore what a sum has spilled, and during a rolling upgrade a group may move between releases in
-// both directions. If its result depended on the tail, one of them would retract a row that the other has not emitted.
+// That is a rule of the stored layout. Whoever reads a group computes the row that was emitted from the slot, and so
+// does a node of release 0.5.0 during a rolling upgrade. It would otherwise retract a row that was never emitted.
 func (g *grouper) settle(keys groupKeys, i int) *groupState {
 	s := keys.Read(i)
 	for k := range s.Tails {

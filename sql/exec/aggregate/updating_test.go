@@ -5,9 +5,12 @@ import (
 	"testing"
 	"time"
 
+	"github.com/weirstream/weir/connectors/gen"
 	views "github.com/weirstream/weir/connectors/view"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/sql/exec/operator"
+	"github.com/weirstream/weir/sql/exec/rowkey"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/streamtest"
@@ -144,5 +147,41 @@ func TestSumOfDoublesKeepsNoTrace(t *testing.T) {
 		f.Step("a", slices.Concat(huge, []fact{small}, gone), "-2", "+3")
 		f.Step("a", slices.Repeat([]fact{plantest.Gone(small)}, 3), "-3")
 		f.WantState("totals", 0)
+	}
+}
+
+// releasedGroup stores a sum of 0.25 as the releases did that gave it no tail.
+type releasedGroup struct {
+	operator.HoldsNothing[groupState, int]
+}
+
+func (releasedGroup) Process(keys stream.Keys[groupState, int], _ int, _ []int) error {
+	*keys.Change(0) = groupState{Rows: 1, Slots: []expr.Slot{{Count: 1, Real: 0.25}}}
+	return nil
+}
+
+func TestReleasedSumOfDoublesBecomesExact(t *testing.T) {
+	h := streamtest.New(t, func(g *stream.Graph) error {
+		spec := stream.KeyedSpec[groupState, int, int]{}
+		spec.New = func() stream.KeyedProcessor[groupState, int, int] { return releasedGroup{} }
+		key := func(int) string { return string(rowkey.BinaryOf([]int{0})(fact{}.Row(plantest.Schema("")))) }
+		rows := stream.Read(g, "once", gen.Sequence(0, func(int64) int { return 0 }))
+		stream.Discard(stream.ProcessKeyed("totals", spec, stream.KeyBy(rows, key)), "none")
+		return nil
+	}, nil)
+	h.Push("once", 0)
+	p := newPlan(t)
+	x := p.Expr("cast(case av when 1 then '1e16' else '1e33' end as double)")
+	calls := []plan.Call{{Name: "total", Function: "sum", Argument: x}}
+	totals := p.Node("totals", plan.Aggregate{Keys: []string{"ak"}, Calls: calls}, p.Input("a", true))
+	quarters := p.Expr("case when total < 100 then cast(total * 4 as long) else -1 end")
+	p.Node("select", plan.Project{Columns: []plan.Column{{Name: "quarters", Value: quarters}}}, totals)
+	h.Upgrade(p.Start().Job())
+	h.Push("a", fact{V: 2}, fact{V: 1})
+	h.Push("a", plantest.Gone(fact{V: 2}), plantest.Gone(fact{V: 1}))
+	h.Drain()
+	got := streamtest.Rows[stream.Change[string]](h, "result")
+	if len(got) == 0 || got[len(got)-1].Gone() || got[len(got)-1].Row != "1" {
+		t.Errorf("got %v, want one quarter in the end", got)
 	}
 }

@@ -10,11 +10,11 @@ func TestStoredSchemas(t *testing.T) {
 	plantest.CheckSchemas(t, map[string]any{
 		"d3a8e07b": tree{},
 		"9ae8d510": storedPage{},
-		"fffaf278": timedState{},
 		"9ac12032": timedTree{},
 		"b6a23af3": timedRow{},
 		"3736e468": timedVersion{},
-		"342d1242": releasedBuffer{},
+		"17f60654": joinState{},
+		"150e6c8e": sideState{},
 		"78108a95": chunk{},
 	})
 }

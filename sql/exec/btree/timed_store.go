@@ -11,36 +11,23 @@ import (
 
 // This file defines the keyed state of interval, temporal and lookup joins and of ORDER BY: for each key, one timed
 // tree (timed_tree.go) per input.
-//
-// A restored key may still have the layout of an earlier release. Operators must therefore first access a key through
-// TimedStore.Change or TimedStore.Read, which migrate it (timed_migrate.go).
 
 // Row is a row of a plan.
 type Row = record.Row
 
 // A TimedState is the state of a key of an interval, temporal or lookup join, or of a sort.
-type TimedState = timedState
-
-// Stored: schemas have the name timedState and its exported fields. Never rename them.
-type timedState struct {
+// It is stored as the start of a sqlstate.TimedKey, so never rename its fields.
+type TimedState struct {
 	Sides [2]TimedTree // for each input
 
 	// BestScore is the bitwise complement of the best (lowest) score among the pairs that were emitted for the key's
 	// unique row, so 0 means none. It is not checkpointed. See pruning.acrossBatches in package join.
 	BestScore uint64 `state:"-"`
-
-	// The remaining fields are empty unless an earlier release stored the key. Those releases had structs in place of
-	// the pointers. After a downgrade they therefore reject this type, instead of reading its keys as empty.
-	Left, Right *releasedBuffer // of an interval join
-	Waiting     *releasedBuffer // of the others
-	Versions    []TimedVersion  // of a temporal join
-	Table       []column.Packed // of a lookup join
-	Alarm       *operator.Alarm // of all: a copy of the timer
 }
 
 // HeapBytes reports the memory that counts against the state budget.
 func (s *TimedState) HeapBytes() int {
-	return cap(s.Sides[0].Root) + cap(s.Sides[1].Root) + s.oldLayoutBytes()
+	return cap(s.Sides[0].Root) + cap(s.Sides[1].Root)
 }
 
 // TimedKeys are the keys of one call of an operator with a TimedState.
@@ -50,13 +37,12 @@ type TimedKeys = stream.Keys[TimedState, Row]
 type TimedStore struct {
 	operator.HoldsNothing[TimedState, Row]
 	Forests [2]TimedForest
-	chunks  [2]ChunkStore
 }
 
 // NewTimedStore returns a store that keeps the pages of each side's trees in a map state. Both may be the same.
 func NewTimedStore(left, right ChunkStore) TimedStore {
-	t := TimedStore{chunks: [2]ChunkStore{left, right}}
-	for i, store := range t.chunks {
+	var t TimedStore
+	for i, store := range [2]ChunkStore{left, right} {
 		t.Forests[i].Forest = Forest{Index: int64(i), Trees: 2, Width: markBytes, LeafBytes: PageBytes}
 		t.Forests[i].store = store
 	}
@@ -69,23 +55,13 @@ func (t *TimedStore) Begin(keys TimedKeys) {
 	t.Forests[1].Begin(keys.Scope())
 }
 
-// Change makes key i current and returns its state for writing, migrated if necessary.
-func (t *TimedStore) Change(keys TimedKeys, i int) *TimedState {
-	s := keys.Change(i)
-	if s.hasOldLayout() {
-		t.migrate(keys.Scope(), s)
-	}
-	return s
-}
-
-// Read is like Change, but avoids marking the state as changed. A key without state gets an empty one, which the caller
-// removes with DropIfEmpty.
-func (t *TimedStore) Read(keys TimedKeys, i int) *TimedState {
-	s := keys.Read(i)
-	if s != nil && !s.hasOldLayout() {
+// Read makes key i current and returns its state, without marking it as changed. A key without state gets an empty one,
+// which the caller removes with DropIfEmpty.
+func (*TimedStore) Read(keys TimedKeys, i int) *TimedState {
+	if s := keys.Read(i); s != nil {
 		return s
 	}
-	return t.Change(keys, i)
+	return keys.Change(i)
 }
 
 // DropIfEmpty removes the state and the timers of the current key if it has no rows. s must be that key's state.

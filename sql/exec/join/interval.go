@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
@@ -66,6 +67,7 @@ func AddInterval(b *operator.Builder, n *plan.Node, op plan.IntervalJoin, in []R
 		sides[i] = s.timedRows(rows, n.Name, at, until, j.pads[i])
 	}
 	spec := timedJoinSpec{Timers: true, ProcessingTimers: true, Uses: []stream.Use{btree.LeftChunks, btree.RightChunks}}
+	spec.Conversion = sqlstate.TimedRows(btree.LeftChunks, btree.RightChunks)
 	spec.New = func() timedJoinProcessor {
 		return &intervalJoiner{join: j, timedJoiner: m.newJoiner(btree.LeftChunks, btree.RightChunks)}
 	}
@@ -189,7 +191,7 @@ func (j *intervalJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	now := operator.TimerWatermark(keys)
 	for i := range keys.Len() {
-		s := j.Change(keys, i)
+		s := keys.Change(i)
 		j.output.key = i
 		j.padExpired(s, 0, now)
 		j.padExpired(s, 1, now)
@@ -222,7 +224,7 @@ func (j *intervalJoiner) padExpired(s *btree.TimedState, side int, now int64) {
 // no watermark expires.
 func (j *intervalJoiner) OnProcessingTimer(key btree.TimedKeys, _ string) error {
 	j.begin(key)
-	s := j.Change(key, 0)
+	s := key.Change(0)
 	for side, endless := range j.join.unbounded {
 		if endless {
 			j.Forests[side].Expire(&s.Sides[side], operator.Never)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
@@ -45,6 +46,7 @@ func AddLookup(b *operator.Builder, n *plan.Node, op plan.LookupJoin, in []Rows)
 		return sidedRow{packed.Key, packed.Row, true, r.Gone()}, ok
 	})
 	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{btree.WaitingChunks}}
+	spec.Conversion = sqlstate.TimedRows(btree.WaitingChunks, btree.WaitingChunks)
 	spec.New = func() timedJoinProcessor { return &lookupJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)} }
 	joined := stream.ConnectKeyed(n.Name, spec, left, stream.KeyBy(table, func(r sidedRow) string { return r.Key }))
 	return operator.PassThrough(joined.Keeps(m.stateSignature(op)), n.Name+" rows"), nil
@@ -60,7 +62,7 @@ func (j *lookupJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput) e
 	loading := keys.Watermark().UnixMicro() < tableLoaded
 	for i := range rows {
 		if loading {
-			j.Forests[0].Insert(&j.Change(keys, i).Sides[0], rows[i].TimedRow)
+			j.Forests[0].Insert(&keys.Change(i).Sides[0], rows[i].TimedRow)
 			btree.SetTimerBy(keys, tableLoaded)
 			continue
 		}
@@ -76,7 +78,7 @@ func (j *lookupJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput) e
 func (j *lookupJoiner) ProcessRight(keys btree.TimedKeys, rows []sidedRow) error {
 	j.begin(keys)
 	for i, r := range rows {
-		s := j.Change(keys, i)
+		s := keys.Change(i)
 		if !r.Gone {
 			j.Forests[1].Insert(&s.Sides[1], btree.TimedRow{Row: r.Row})
 			continue
@@ -112,7 +114,7 @@ func (j *lookupJoiner) join(s *btree.TimedState, l column.Packed) {
 func (j *lookupJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	for i := range keys.Len() {
-		s := j.Change(keys, i)
+		s := keys.Change(i)
 		j.output.key = i
 		for l := range j.Forests[0].Through(&s.Sides[0], operator.Never) {
 			j.join(s, l.Row())

@@ -7,7 +7,6 @@ import (
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
-	"github.com/weirstream/weir/stream"
 )
 
 // This file implements the range join: a regular join (regular.go) with inequalities in its condition. It indexes the
@@ -55,7 +54,7 @@ func (s *storedSide) appendPrefix(key []byte, at span, arrival int64) []byte {
 
 // packRangeKey sets j.packed to the tree key of a row. Without retractions, equal rows need distinct keys, so the row
 // count serves as an arrival number. The count can repeat after rows have expired, and then other numbers are tried.
-func (j *joiner) packRangeKey(side int, own *sideState, r Row, at span) {
+func (j *joiner) packRangeKey(side int, own *btree.SideState, r Row, at span) {
 	mine := &j.sides[side]
 	for arrival := own.Rows; ; arrival += 1 + arrival*4 { // this sequence visits every 32-bit number
 		j.packed = mine.appendPrefix(j.packed[:0], at, arrival)
@@ -102,102 +101,26 @@ func (j *joiner) eachOverlap(side int, t *btree.Tree, probe span, visit func(lea
 	}
 }
 
-// A rangeState is the state of a key of a range join.
-//
-// Stored: schemas have the name rangeState and its exported fields. Never rename them.
-type rangeState struct {
-	Sorted joinState // must come first, so that rangeKeys can be converted to joinKeys
-
-	// Sides has the rows of a key that a release up to c49e4537 stored as a joinState. After a downgrade, those
-	// releases reject the pointer, instead of reading a migrated key as empty.
-	Sides *[2]sideState
-}
-
-// HeapBytes reports the memory that counts against the state budget.
-func (s *rangeState) HeapBytes() int {
-	if s.Sides != nil {
-		return (&joinState{*s.Sides}).HeapBytes()
+// rangeKeys returns the tree keys of rows that arrive one after the other.
+func (s *storedSide) rangeKeys(rows []column.Packed, arrival int64) (keys [][]byte, err error) {
+	batch, err := operator.UnpackBatch(s.schema, s.layout, rows...)
+	if err != nil {
+		return nil, err
 	}
-	return s.Sorted.HeapBytes()
+	for i, at := range s.bounds.appendSpans(nil, record.Run{Batch: batch, At: column.AllRows(batch.Len)}) {
+		keys = append(keys, append(s.appendPrefix(nil, at, arrival+int64(i)), rows[i]...))
+	}
+	return keys, nil
 }
-
-type rangeKeys = stream.Keys[rangeState, Row]
 
 // A rangeJoiner is one subtask of a range join.
 type rangeJoiner struct{ *joiner }
 
 // Process implements stream.KeyedProcessor.
-func (j rangeJoiner) Process(keys rangeKeys, side int, rows []Row) error {
-	if err := j.migrate(keys); err != nil {
-		return err
-	}
+func (j rangeJoiner) Process(keys joinKeys, side int, rows []Row) error {
 	j.spans = j.spans[:0]
 	for _, run := range record.Runs(rows) {
 		j.spans = j.sides[side].bounds.appendSpans(j.spans, run)
 	}
-	return j.joiner.Process(joinKeys(keys), side, rows)
-}
-
-// Release implements stream.KeyedProcessor.
-func (rangeJoiner) Release(rangeKeys) error { return nil }
-
-// Expire implements stream.KeyedProcessor.
-func (j rangeJoiner) Expire(key rangeKeys) {
-	operator.Must(j.migrate(key))
-	j.joiner.Expire(joinKeys(key))
-}
-
-// Seed is like joiner.Seed. It must not change state, so it reads a key of the old layout without migrating it.
-func (j rangeJoiner) Seed(keys rangeKeys, part string) error {
-	return j.seed(joinKeys(keys), part, func(i int) seededKey {
-		s := keys.Read(i)
-		if s.Sides != nil {
-			return seededKey{sides: s.Sides}
-		}
-		return seededKey{sides: &s.Sorted.Sides, sorted: true}
-	})
-}
-
-// migrate indexes the rows of the keys that an earlier release stored without the prefix.
-func (j rangeJoiner) migrate(keys rangeKeys) error {
-	j.begin(joinKeys(keys))
-	for i := range keys.Len() {
-		stored := keys.Read(i)
-		if stored == nil || stored.Sides == nil {
-			continue
-		}
-		s := keys.Change(i)
-		for side := range s.Sides {
-			if err := j.migrateSide(side, &s.Sorted.Sides[side], &s.Sides[side]); err != nil {
-				return err
-			}
-		}
-		s.Sides = nil
-	}
-	return nil
-}
-
-func (j rangeJoiner) migrateSide(side int, to, from *sideState) error {
-	to.Rows, to.Stored.Pages = from.Rows, from.Stored.Pages // both trees share a map state, so IDs must not repeat
-	if from.Stored.Empty() {
-		return nil
-	}
-	s, f, arrival := &j.sides[side], &j.forests[side], int64(0)
-	for _, leaf := range f.Leaves(&from.Stored, false) {
-		rows, batch := make([]column.Packed, leaf.Len()), column.NewBatch(s.schema)
-		for i := range rows {
-			rows[i] = column.Packed(operator.StringView(leaf.Entry(i)[s.width:]))
-		}
-		batch.Len = len(rows)
-		if err := s.layout.Unpack(batch.Columns, rows...); err != nil {
-			return err
-		}
-		for i, at := range s.bounds.appendSpans(nil, record.Run{Batch: batch, At: column.AllRows(batch.Len)}) {
-			j.packed = append(s.appendPrefix(j.packed[:0], at, arrival), rows[i]...)
-			copy(f.Put(&to.Stored, j.packed), leaf.Entry(i)[:s.width])
-			arrival++
-		}
-	}
-	f.RemoveIf(&from.Stored, nil)
-	return nil
+	return j.joiner.Process(keys, side, rows)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/gen"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/internal/testenv"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
@@ -88,11 +89,11 @@ func TestRangeJoinTestsOnlyOverlappingRows(t *testing.T) {
 
 // releasedJoin stores facts as the left rows of a released join without retractions.
 type releasedJoin struct {
-	operator.HoldsNothing[rangeState, int]
+	operator.HoldsNothing[sqlstate.RangeKey, int]
 	t *testing.T
 }
 
-func (r releasedJoin) Process(keys stream.Keys[rangeState, int], _ int, rows [][]fact) error {
+func (r releasedJoin) Process(keys stream.Keys[sqlstate.RangeKey, int], _ int, rows [][]fact) error {
 	s, f := keys.Change(0), btree.Forest{Trees: 2, LeafBytes: btree.PageBytes, Unordered: true}
 	f.Begin(keys.Scope())
 	var old joinState
@@ -100,15 +101,15 @@ func (r releasedJoin) Process(keys stream.Keys[rangeState, int], _ int, rows [][
 		f.Put(&old.Sides[0].Stored, []byte(timedRowOf(row).Row))
 		old.Sides[0].Rows++
 	}
-	*s = reread[rangeState](r.t, old, "", "17f60654")
+	*s = reread[sqlstate.RangeKey](r.t, old, "", "17f60654")
 	return nil
 }
 
 func TestReleasedJoinStateIsSorted(t *testing.T) {
 	p, points, ranges, want := pointsInRanges(t)
 	h := streamtest.New(t, func(g *stream.Graph) error {
-		spec := stream.KeyedSpec[rangeState, []fact, int]{Uses: []stream.Use{btree.Pages}}
-		spec.New = func() stream.KeyedProcessor[rangeState, []fact, int] { return releasedJoin{t: t} }
+		spec := stream.KeyedSpec[sqlstate.RangeKey, []fact, int]{Uses: []stream.Use{btree.Pages}}
+		spec.New = func() stream.KeyedProcessor[sqlstate.RangeKey, []fact, int] { return releasedJoin{t: t} }
 		rows := stream.Read(g, "once", gen.Sequence(0, func(int64) []fact { return nil }))
 		stream.Discard(stream.ProcessKeyed("joined", spec, stream.KeyBy(rows, func([]fact) string { return "" })), "none")
 		return nil

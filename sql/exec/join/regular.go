@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
@@ -135,37 +136,22 @@ func addRegularOperator(
 		keyed[i] = by.KeyBy(in[i], n.Name+" "+side.name)
 	}
 	sorter := operator.SorterFor(b, n, sides[0].keys, operator.NewRowCodec)
-	expires, uses := j.ttl > 0, []stream.Use{btree.Pages}
-	if bounds[0] != nil {
-		spec := stream.KeyedSpec[rangeState, Row, Row]{Expires: expires, Uses: uses, NewSorter: sorter}
-		spec.New = func() stream.KeyedProcessor[rangeState, Row, Row] { return rangeJoiner{j.newJoiner()} }
-		return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
-	}
-	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: expires, Uses: uses, NewSorter: sorter}
+	spec := stream.KeyedSpec[joinState, Row, Row]{Expires: j.ttl > 0, Uses: []stream.Use{btree.Pages}, NewSorter: sorter}
 	spec.New = func() stream.KeyedProcessor[joinState, Row, Row] { return j.newJoiner() }
+	if bounds[0] != nil {
+		spec.New = func() stream.KeyedProcessor[joinState, Row, Row] { return rangeJoiner{j.newJoiner()} }
+		forests := j.newForests()
+		spec.Conversion = sqlstate.RangeJoin([2]sqlstate.RangeSide{
+			{Forest: forests[0], KeysOf: j.sides[0].rangeKeys}, {Forest: forests[1], KeysOf: j.sides[1].rangeKeys},
+		})
+	}
 	return stream.ProcessKeyed(n.Name, spec, keyed[0], keyed[1]).Keeps(keeps)
 }
 
-// A joinState is the left and the right rows of a key.
-//
-// Stored: schemas have the name joinState and its exported fields. Never rename them.
-type joinState struct{ Sides [2]sideState }
-
-// Stored: schemas have the name sideState and its exported fields. Never rename them.
-type sideState struct {
-	Rows   int64 // including those that are only counted, and not stored
-	Stored btree.Tree
-}
-
-// HeapBytes reports the memory that counts against the state budget.
-func (s *joinState) HeapBytes() int { return cap(s.Sides[0].Stored.Root) + cap(s.Sides[1].Stored.Root) }
-
-func (s *joinState) empty() bool {
-	l, r := &s.Sides[0], &s.Sides[1]
-	return l.Rows == 0 && r.Rows == 0 && l.Stored.Empty() && r.Stored.Empty()
-}
-
-type joinKeys = stream.Keys[joinState, Row]
+type (
+	joinState = btree.JoinState
+	joinKeys  = stream.Keys[joinState, Row]
+)
 
 // A joiner is one subtask of a regular join. Each call has rows of only one input, so the entries of the other input do
 // not move, and the output can point to them until it is flushed.
@@ -182,13 +168,16 @@ type joiner struct {
 }
 
 func (u *regularJoin) newJoiner() *joiner {
-	j := &joiner{regularJoin: u, output: newJoinOutput(u)}
+	return &joiner{regularJoin: u, output: newJoinOutput(u), forests: u.newForests()}
+}
+
+func (u *regularJoin) newForests() (forests [2]btree.Forest) {
 	for i, s := range u.sides {
 		sorted := s.retracts || s.bounds != nil
-		j.forests[i] = btree.Forest{Index: int64(i), Trees: 2, Width: s.width, LeafBytes: btree.LeafBytes(sorted),
+		forests[i] = btree.Forest{Index: int64(i), Trees: 2, Width: s.width, LeafBytes: btree.LeafBytes(sorted),
 			Unordered: !sorted}
 	}
-	return j
+	return forests
 }
 
 func (j *joiner) begin(keys joinKeys) {
@@ -278,7 +267,7 @@ func (j *joiner) applyRow(keys joinKeys, side, i int, r Row, holds []bool) {
 	if entry != nil && mine.copiesOf(entry) == 0 {
 		j.forests[side].Remove(&own.Stored, j.packed)
 	}
-	if mine.retracts && s.empty() {
+	if mine.retracts && s.Empty() {
 		keys.Drop()
 	}
 }
@@ -381,7 +370,7 @@ func (j *joiner) Expire(key joinKeys) {
 			own.Rows = 0 // the partners of a unique row are counted, but not stored
 		}
 	}
-	if s.empty() {
+	if s.Empty() {
 		key.Drop()
 		return
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/weirstream/weir/connectors/gen"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/codec"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
@@ -42,7 +43,7 @@ func reread[Now, Old any](t *testing.T, old Old, keySchema, sum string) (now Now
 // releasedStates returns the state of a key for each operator, and two chunks. They have left as their left rows.
 func releasedStates(
 	t *testing.T, left, right []btree.TimedRow,
-) (states map[string]btree.TimedState, chunks []btree.Chunk) {
+) (states map[string]sqlstate.TimedKey, chunks []btree.Chunk) {
 	type currentChunk = btree.Chunk
 	type (
 		chunk       struct{ Rows []btree.TimedRow }
@@ -79,19 +80,19 @@ func releasedStates(
 	}
 	versions := []btree.TimedVersion{{At: right[0].At, Row: right[0].Row}, {At: 200e6, Gone: true}}
 	table := []column.Packed{right[0].Row, right[1].Row}
-	return map[string]btree.TimedState{
-		"interval": reread[btree.TimedState](t, intervalJoiner{rows, rowBuffer{Recent: right[1:]}, first}, "",
+	return map[string]sqlstate.TimedKey{
+		"interval": reread[sqlstate.TimedKey](t, intervalJoiner{rows, rowBuffer{Recent: right[1:]}, first}, "",
 			"0475ab56"),
-		"temporal": reread[btree.TimedState](t, temporalJoiner{rows, versions, first}, "", "7061933c"),
-		"lookup": reread[btree.TimedState](t, lookupJoiner{table, rows, operator.Alarm{Set: true, At: tableLoaded}},
+		"temporal": reread[sqlstate.TimedKey](t, temporalJoiner{rows, versions, first}, "", "7061933c"),
+		"lookup": reread[sqlstate.TimedKey](t, lookupJoiner{table, rows, operator.Alarm{Set: true, At: tableLoaded}},
 			"", "b9e34506"),
-		"sort": reread[btree.TimedState](t, sorter{rows, first}, "", "8ceb3c31"),
+		"sort": reread[sqlstate.TimedKey](t, sorter{rows, first}, "", "8ceb3c31"),
 	}, chunks
 }
 
 // A releasedActor stores its state, its chunks and its timer as the actors did.
 type releasedActor struct {
-	State btree.TimedState
+	State sqlstate.TimedKey
 
 	chunks []btree.Chunk    `state:"-"`
 	store  btree.ChunkStore `state:"-"`
@@ -123,7 +124,7 @@ func timedRowOf(f fact) btree.TimedRow {
 	return btree.TimedRow{Row: column.NewLayout(b.Schema).Pack(nil, b)[0], At: f.At * 1e6, Until: f.At * 1e6}
 }
 
-// The interval join converts its key for a row, and the others for the stored timer.
+// The restore converts the key, and its stored timer still fires.
 func TestReleasedTimedStateResumes(t *testing.T) {
 	var left []btree.TimedRow
 	want := map[string][]string{"interval": {plantest.Line(1, 1, 101, 1, 9, 101), plantest.Line(1, 8, 500, 1, 7, 500)}}

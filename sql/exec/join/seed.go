@@ -16,18 +16,8 @@ import (
 //
 // Seeding only reads state. It does not test the residual condition: AddRegular puts a filter behind it for that.
 
-// A seededKey is the state of a key of a join, for reading.
-type seededKey struct {
-	sides  *[2]sideState
-	sorted bool // its entries have the prefix of a range join
-}
-
 // Seed emits the pairs of an inner join if part is empty, and otherwise the rows of the side that part names.
 func (j *joiner) Seed(keys joinKeys, part string) error {
-	return j.seed(keys, part, func(i int) seededKey { return seededKey{sides: &keys.Read(i).Sides} })
-}
-
-func (j *joiner) seed(keys joinKeys, part string, read func(i int) seededKey) error {
 	j.begin(keys)
 	out, side := seedOutput{keys: keys, sides: j.sides[:], batch: column.NewBatch(j.out)}, 0
 	if part != "" {
@@ -35,13 +25,13 @@ func (j *joiner) seed(keys joinKeys, part string, read func(i int) seededKey) er
 		out.sides, out.batch = j.sides[side:side+1], column.NewBatch(j.sides[side].schema)
 	}
 	for i := 0; i < keys.Len() && out.err == nil; i++ {
-		key := read(i)
+		key := keys.Read(i)
 		for entry, row := range j.storedRows(key, side) {
 			switch {
 			case part != "":
 				out.add(row)
-			case key.sorted:
-				j.eachOverlap(1, &key.sides[1].Stored, j.sides[0].spanOf(entry), func(_ int64, _ int, right []byte) {
+			case j.sides[0].bounds != nil:
+				j.eachOverlap(1, &key.Sides[1].Stored, j.sides[0].spanOf(entry), func(_ int64, _ int, right []byte) {
 					for range j.sides[1].copiesOf(right) {
 						out.add(row, j.sides[1].row(right))
 					}
@@ -58,17 +48,13 @@ func (j *joiner) seed(keys joinKeys, part string, read func(i int) seededKey) er
 }
 
 // storedRows yields the rows of one side of the current key with their entries, once for each copy.
-func (j *joiner) storedRows(key seededKey, side int) iter.Seq2[[]byte, column.Packed] {
+func (j *joiner) storedRows(key *joinState, side int) iter.Seq2[[]byte, column.Packed] {
 	s := &j.sides[side]
-	start := s.width
-	if key.sorted {
-		start += s.prefix
-	}
 	return func(yield func([]byte, column.Packed) bool) {
-		j.forests[side].EntriesFrom(&key.sides[side].Stored, btree.RootPage, key.sides[side].Stored.Height, nil,
+		j.forests[side].EntriesFrom(&key.Sides[side].Stored, btree.RootPage, key.Sides[side].Stored.Height, nil,
 			func(_ int64, _ int, entry []byte) bool {
 				for range s.copiesOf(entry) {
-					if !yield(entry, column.Packed(operator.StringView(entry[start:]))) {
+					if !yield(entry, s.row(entry)) {
 						return false
 					}
 				}

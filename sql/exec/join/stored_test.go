@@ -9,9 +9,6 @@ import (
 func TestStoredSchemas(t *testing.T) {
 	plantest.CheckSchemas(t, map[string]any{
 		"96500c9c": pair{},
-		"17f60654": joinState{},
-		"150e6c8e": sideState{},
-		"3aef1666": rangeState{},
 		"ef8198e3": timedInput{},
 		"e2a5bbc0": keyedVersion{},
 		"c6d864cb": sidedRow{},

@@ -4,6 +4,7 @@ import (
 	"math"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
@@ -62,6 +63,7 @@ func AddTemporal(b *operator.Builder, n *plan.Node, op plan.TemporalJoin, in []R
 		return keyedVersion{packed.Key, btree.TimedVersion{At: at, Gone: r.Gone(), Row: packed.Row}}, ok
 	})
 	spec := timedJoinSpec{Timers: true, Uses: []stream.Use{btree.WaitingChunks}}
+	spec.Conversion = sqlstate.TimedRows(btree.WaitingChunks, btree.WaitingChunks)
 	spec.New = func() timedJoinProcessor {
 		return &temporalJoiner{m.newJoiner(btree.WaitingChunks, btree.WaitingChunks)}
 	}
@@ -78,7 +80,7 @@ func (j *temporalJoiner) Process(keys btree.TimedKeys, _ int, rows []timedInput)
 	j.begin(keys)
 	watermark := keys.Watermark().UnixMicro()
 	for i, l := range rows {
-		s := j.Change(keys, i)
+		s := keys.Change(i)
 		if l.Until > watermark {
 			j.Forests[0].Insert(&s.Sides[0], l.TimedRow)
 			btree.SetTimerBy(keys, l.Until)
@@ -101,7 +103,7 @@ func (j *temporalJoiner) ProcessRight(keys btree.TimedKeys, rows []keyedVersion)
 	j.begin(keys)
 	forest := &j.Forests[1]
 	for i, v := range rows {
-		versions := &j.Change(keys, i).Sides[1]
+		versions := &keys.Change(i).Sides[1]
 		switch before := forest.LastThrough(versions, v.At); {
 		case v.At == operator.Never:
 			v.At = keys.Watermark().UnixMicro() + 1
@@ -143,7 +145,7 @@ func (j *temporalJoiner) OnTimers(keys btree.TimedKeys) error {
 	j.begin(keys)
 	now := operator.TimerWatermark(keys)
 	for i := range keys.Len() {
-		s := j.Change(keys, i)
+		s := keys.Change(i)
 		j.output.key = i
 		for l := range j.Forests[0].Through(&s.Sides[0], now) {
 			j.join(s, l.Row(), l.Until())

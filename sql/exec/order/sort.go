@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/internal/migrate/sqlstate"
 	"github.com/weirstream/weir/sql/exec/btree"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/plan"
@@ -35,6 +36,7 @@ func AddSort(b *operator.Builder, n *plan.Node, op plan.Sort, rows Rows) (Rows, 
 	late := b.LateRows(n.Name, in.Schema)
 	rows, _ = b.AssignTime(rows, n.Name, in, op.Order[0].Column)
 	spec := stream.KeyedSpec[btree.TimedState, Row, Row]{Timers: true, Uses: append(late.Tags(), btree.WaitingChunks)}
+	spec.Conversion = sqlstate.TimedRows(btree.WaitingChunks, btree.WaitingChunks)
 	spec.New = func() stream.KeyedProcessor[btree.TimedState, Row, Row] {
 		store := btree.NewTimedStore(btree.WaitingChunks, btree.WaitingChunks)
 		return &sorter{TimedStore: store, ranking: k, late: late, out: n.Schema}
@@ -57,7 +59,7 @@ type sorter struct {
 func (o *sorter) Process(keys btree.TimedKeys, _ int, rows []Row) error {
 	o.Begin(keys)
 	for i, r := range rows {
-		s := o.Change(keys, i)
+		s := keys.Change(i)
 		at := keys.Time()
 		if !at.After(keys.Watermark()) {
 			o.late.Drop(keys, r)
@@ -75,7 +77,7 @@ func (o *sorter) Process(keys btree.TimedKeys, _ int, rows []Row) error {
 // OnTimers implements stream.TimedProcessor. It emits the rows that the watermark has reached.
 func (o *sorter) OnTimers(key btree.TimedKeys) error {
 	o.Begin(key)
-	s, now, forest := o.Change(key, 0), operator.TimerWatermark(key), &o.Forests[0]
+	s, now, forest := key.Change(0), operator.TimerWatermark(key), &o.Forests[0]
 	var due []column.Packed
 	var last int64
 	for e := range forest.Through(&s.Sides[0], now) {

@@ -157,6 +157,8 @@ type ActorSpec struct {
 	Seed   SeedCall     // nil: it can have no Seed
 	Inputs []ActorInput // the first has keys
 	States []Handle     // in the order of the operator call
+	// Loaded is called for each struct that is read from the store. It may be nil.
+	Loaded func(a unsafe.Pointer)
 	// RawKeys says that the keys of maps are stored as they come, not normalized.
 	RawKeys bool
 }
@@ -213,7 +215,7 @@ func (x *actors) Open(h spi.Host, extra []byte) error {
 	}
 	t := &x.table
 	lay := newLayout(x.spec.Inputs[0].Keys.key, x.spec.State, x.spec.Timer != nil, false, false)
-	lay.timers, lay.codec, lay.reset = true, codec, resetOf(x.spec.State, x.spec.Init)
+	lay.timers, lay.codec, lay.reset = true, onLoad(codec, x.spec.Loaded), resetOf(x.spec.State, x.spec.Init)
 	x.names = nil
 	t.init(lay, id, newGroupSet(h, id), &x.names)
 	x.tab, x.keys = t, reflect.NewAt(lay.key.typ, nil).Interface()

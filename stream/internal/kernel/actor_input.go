@@ -147,29 +147,41 @@ func (x *actors) foresee(p *ActorInput, next spi.Batch) {
 
 // fetch loads what x.miss lists.
 func (x *actors) fetch() error {
-	t := &x.table
-	popped := int64(noBucket) // a key that is loaded with a timer of such a bucket has a reminder
-	if x.queue != nil && len(x.miss.keys) > 0 && x.index.earliest() > x.index.floor {
-		popped = x.index.floor
+	if len(x.miss.keys) == 0 {
+		return nil
 	}
+	popped := x.poppedBucket()
 	return x.miss.load(x.host, func(j int, row []byte) error {
 		if row == nil {
 			return nil
 		}
-		id := x.miss.ids[j]
-		p := t.at(id)
-		if err := t.load(p, row); err != nil {
-			return fmt.Errorf("stream: state of key %v: %w", t.keyValue(id), err)
-		}
-		if x.queue != nil {
-			tm := t.timersOf(p)
-			x.timer.enqueue(tm, id)
-			if tm.at != noTimer && bucketOf(tm.at) <= popped {
-				tm.push |= reminded
-			}
-		}
-		return nil
+		return x.loadEntry(x.miss.ids[j], row, popped)
 	})
+}
+
+// poppedBucket returns the last bucket whose timers have a reminder while their keys are not loaded, or noBucket.
+func (x *actors) poppedBucket() int64 {
+	if x.queue != nil && x.index.earliest() > x.index.floor {
+		return x.index.floor
+	}
+	return noBucket
+}
+
+// loadEntry fills an absent entry from its row, and queues its timer.
+func (x *actors) loadEntry(id uint32, row []byte, popped int64) error {
+	t := &x.table
+	p := t.at(id)
+	if err := t.load(p, row); err != nil {
+		return fmt.Errorf("stream: state of key %v: %w", t.keyValue(id), err)
+	}
+	if x.queue != nil {
+		tm := t.timersOf(p)
+		x.timer.enqueue(tm, id)
+		if tm.at != noTimer && bucketOf(tm.at) <= popped {
+			tm.push |= reminded
+		}
+	}
+	return nil
 }
 
 // Foresees implements spi.Foreseer: it does where keys are often not in memory.

@@ -31,6 +31,9 @@ type BlockSpec struct {
 
 	Seed func(r *Run, b *Block, part string) error // nil: it can have no Seed
 
+	Conversion Conversion
+	Loaded     func(state unsafe.Pointer) // as that of an ActorSpec
+
 	UntilBarrier bool // HoldMicros does not apply
 	Lazy         bool // likewise, until memory is short
 
@@ -53,13 +56,15 @@ type blocks struct {
 	latest int64       // event time of the latest row, which all results get unless there are timers
 	due    dueKeys
 
+	unconverted keyScan // the keys that Convert has yet to look at
+
 	cramped bool // Evict has freed too little while the present keys were held
 }
 
 // NewBlocks makes the runner of one subtask.
 func NewBlocks(of BlockSpec, sides *Sides) spi.Runner {
 	x := &blocks{of: of, latest: dataflow.MinTime}
-	spec := ActorSpec{State: of.State, Out: of.Out, Init: zeroInit(of.State), States: of.States}
+	spec := ActorSpec{State: of.State, Out: of.Out, Init: zeroInit(of.State), States: of.States, Loaded: of.Loaded}
 	for _, keys := range of.Keys {
 		spec.Inputs = append(spec.Inputs, ActorInput{Keys: keys})
 		x.inputs = append(x.inputs, keys.rows.New(0))

@@ -22,17 +22,14 @@ type Seed struct {
 	Part string // if it is empty, the port then gets the rows of the main output too
 }
 
-const (
-	seedKeys  = 256     // are visited in one call
-	seedBytes = 4 << 20 // of visited state may stay in the cache
-)
+// seedBytes of visited state may stay in the cache.
+const seedBytes = 4 << 20
 
 // seeding is the host of an operator with seeds. It directs the main output to their ports.
 type seeding struct {
 	spi.Host
 	all, pending []Seed
-	group        int    // that the first pending seed is in, counted from the first owned one
-	from         []byte // the next row key in that group; nil at its start
+	scan         keyScan // of the first pending seed
 }
 
 // AddSeed gives a seed to a runner of NewActors or NewBlocks that is not open yet.
@@ -119,12 +116,12 @@ func (x *actors) Release() (done bool, err error) {
 	if total, _ := x.Memory(); total > seedBytes { // the host cannot evict while a call waits for room
 		x.Evict(math.MaxInt32)
 	}
-	if err := x.loadSeedKeys(); err != nil {
+	s := x.seeds
+	if err := x.loadNext(&s.scan); err != nil {
 		return false, err
 	}
-	s := x.seeds
 	if len(x.ids) == 0 {
-		s.pending, s.group = s.pending[1:], 0
+		s.pending = s.pending[1:]
 		return len(s.pending) == 0, nil
 	}
 	x.Now = dataflow.MinTime
@@ -135,41 +132,6 @@ func (x *actors) Release() (done bool, err error) {
 	})
 	x.goOn()
 	return false, x.err
-}
-
-// loadSeedKeys sets x.ids to the entries of the next stored keys. It leaves none after the last key.
-func (x *actors) loadSeedKeys() error {
-	s, t := x.seeds, &x.table
-	owned, _ := s.Groups()
-	key, size := t.lay.key.new(), 0
-	for x.ids = x.ids[:0]; s.group < owned.Len(); s.group, s.from = s.group+1, nil {
-		group := owned.From + s.group
-		if s.from == nil {
-			s.from = dataflow.AppendRowPrefix(nil, group, t.id)
-		}
-		for stored, row := range s.Scan(s.from, dataflow.AppendRowPrefix(nil, group, t.id+1)) {
-			if len(x.ids) == seedKeys || size > seedBytes {
-				s.from = slices.Clone(stored)
-				return nil
-			}
-			k, ok := dataflow.ParseRowKey(stored, false)
-			if !ok || !decodeKey(k.Key, key, t.lay.key.steps) {
-				return fmt.Errorf("stream: the state has the key %x, which is not a %v", stored, t.lay.key.typ)
-			}
-			id := t.find(k.Hash, key)
-			if id == 0 {
-				id = t.add(k.Hash, key)
-				if err := t.load(t.at(id), row); err != nil {
-					return fmt.Errorf("stream: state of key %v: %w", t.keyValue(id), err)
-				}
-			}
-			x.ids, size = append(x.ids, id), size+len(row)
-		}
-		if err := s.ScanErr(); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // A SeedCall emits rows made of the state of an actor, which it must not change.

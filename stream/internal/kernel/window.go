@@ -41,6 +41,8 @@ type WindowSpec struct {
 	// Result appends the result of a window to out, with event time at.
 	Result  func(out spi.Batch, key, acc unsafe.Pointer, start, end, at int64, early bool)
 	TooLate func(s *Sides, e unsafe.Pointer) // nil: dropped and counted
+	// Loaded is called for each accumulator that is read from the store. It may be nil.
+	Loaded func(acc unsafe.Pointer)
 	// CountLate counts late rows although TooLate gets them.
 	CountLate bool
 
@@ -188,7 +190,7 @@ func (x *windows) Open(h spi.Host, _ []byte) error {
 	x.id = id
 	x.owned, x.total = h.Groups()
 	x.lay = newLayout(x.spec.Keys.key, x.spec.acc, false, false, false)
-	x.lay.marked, x.lay.codec = true, codec
+	x.lay.marked, x.lay.codec = true, onLoad(codec, x.spec.Loaded)
 	return x.findNew(dataflow.KeyGroups{})
 }
 

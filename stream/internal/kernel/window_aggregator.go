@@ -44,6 +44,9 @@ func NewAggregator[In, Acc any](add func(*Acc, In), merge func(*Acc, Acc)) Aggre
 	}
 }
 
+// Acc returns the type of the accumulators.
+func (t *accType) Acc() reflect.Type { return t.acc }
+
 func accTypeOf[Acc any]() accType {
 	return accType{
 		acc: reflect.TypeFor[Acc](), sessions: reflect.TypeFor[Sessions[Acc]](), global: reflect.TypeFor[Global[Acc]](),

@@ -57,9 +57,14 @@ func newGlobal(spec WindowSpec, sides *Sides) spi.Runner {
 			r.SetTimer(globalTimer, due)
 		}
 	}
+	var loaded func(state unsafe.Pointer)
+	if spec.Loaded != nil {
+		loaded = func(state unsafe.Pointer) { spec.Loaded(unsafe.Add(state, offset)) }
+	}
 	return NewActors(ActorSpec{
 		State: spec.global, Out: spec.Out, Inputs: []ActorInput{{Keys: spec.Keys, Call: add}},
-		Init: func() unsafe.Pointer { return initial },
+		Loaded: loaded,
+		Init:   func() unsafe.Pointer { return initial },
 		Timer: func(state unsafe.Pointer, r *Run, _ string, at int64) {
 			g := (*global)(state)
 			if !r.Ending() {

@@ -59,10 +59,17 @@ func newKeyedWindows(spec WindowSpec, sides *Sides) spi.Runner {
 	}
 	call := func(s unsafe.Pointer, r *Run, e unsafe.Pointer) { add(x, (*sessionList)(s), r, e) }
 	return NewActors(ActorSpec{
-		State: spec.sessions, Out: spec.Out, Init: zeroInit(spec.sessions),
+		State: spec.sessions, Out: spec.Out, Init: zeroInit(spec.sessions), Loaded: x.loaded,
 		Inputs: []ActorInput{{Keys: spec.Keys, Call: call}},
 		Timer:  func(s unsafe.Pointer, r *Run, _ string, at int64) { fire(x, (*sessionList)(s), r, at) },
 	}, sides)
+}
+
+func (x *keyedWindows) loaded(state unsafe.Pointer) {
+	s := (*sessionList)(state)
+	for i := 0; x.Loaded != nil && i < s.len; i++ {
+		x.Loaded(x.accOf(x.at(s, i)))
+	}
 }
 
 func (x *keyedWindows) at(s *sessionList, i int) *session {

@@ -46,6 +46,7 @@ func newSliding(spec WindowSpec, sides *Sides) *sliding {
 	x := &sliding{whole: newWindows(spec, sides), shares: hasPointers(spec.acc), until: math.MaxInt64}
 	x.direct = x.shares || spec.Early > 0 || spec.News > 0
 	sliced := WindowSpec{Aggregator: spec.Aggregator, Keys: spec.Keys, Out: spec.Out, Cut: spec.slice, weight: spec.weight}
+	sliced.Loaded = spec.Loaded
 	x.slices = newWindows(sliced, new(Sides))
 	return x
 }
