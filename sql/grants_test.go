@@ -208,10 +208,40 @@ func TestMasksOfPostgreSQL(t *testing.T) {
 		`pg_catalog."HAS_TABLE_PRIVILEGE"('hr.people', 'select')`: "use is_member",
 		"user <> 'anna' or current_role <> 'anna'":                "[* * *]",
 	} {
-		ask(t, root, "create or replace view open.v as select if("+condition+", card, '*') as card from hr.people")
+		// Release 0.5.0 stored such views, which can no longer be created.
+		ask(t, root, "create or replace view open.v as select card from hr.people")
+		e, err := root.lake.Names.Table(t.Context(), "open", "v")
+		if err == nil {
+			e.View.SQL = "select if(" + condition + ", card, '*') as card from hr.people"
+			err = root.lake.Names.Alter(t.Context(), "open", "v", *e)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		if want == "use is_member" {
+			wantMention(t, root, "select * from open.v", want)
+		}
 		ask(t, root, "grant select on hr.people to view open.v")
 		wantMention(t, annaOf(t, root), "select * from open.v", want)
 	}
+}
+
+// DuckDB's own tests of privileges are always true, so no session calls them.
+func TestPrivilegeFunctionsAreRefused(t *testing.T) {
+	t.Parallel()
+	s := begin(t, Options{Lake: t.TempDir()})
+	ask(t, s, "create table t as select 1 as id; create macro has_gold_privilege(n) as n > 1")
+	for _, text := range []string{
+		"select has_table_privilege('t', 'select')", "select pg_catalog.pg_has_role('pay', 'member')",
+		`select "HAS_SCHEMA_PRIVILEGE"('main', 'create')`, "select ('t').has_any_column_privilege('select')",
+		"create macro may() as has_database_privilege('lake', 'create')",
+		"create function may() returns boolean return has_table_privilege('t', 'select')",
+		"delete from t where has_column_privilege('t', 'id', 'update')",
+		"insert into t values (has_table_privilege('t', 'insert')::int)",
+	} {
+		wantMention(t, s, text, "true for every user")
+	}
+	wantMention(t, s, "select has_gold_privilege(id) as has_table_privilege from t", "false")
 }
 
 func TestGrantsExplainMistakes(t *testing.T) {

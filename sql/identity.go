@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -20,9 +21,13 @@ type identity struct {
 	macros map[string]string // the definitions that DuckDB has, by name
 }
 
-// alwaysTrue matches PostgreSQL's tests of access. DuckDB defines them as true, so a mask that used one would hide
-// nothing.
-var alwaysTrue = regexp.MustCompile(`^(pg_has_role|has_\w+_privilege)$`)
+// alwaysTrue matches PostgreSQL's tests of access. DuckDB defines them as true, so a check that used one would pass for
+// everyone, and a mask would hide nothing.
+var alwaysTrue = regexp.MustCompile(`^(pg_has_role|has_(any_column|column|database|foreign_data_wrapper|function|` +
+	`language|schema|sequence|server|table|tablespace)_privilege)$`)
+
+// serverSchema has the SQL server's own versions of those functions, which know the grants.
+const serverSchema = "pgc"
 
 var errPrivilegeInView = errors.New("a view with grants of its own cannot call pg_has_role or has_*_privilege, " +
 	"because they would be true for every reader: use is_member('GROUP') or current_user")
@@ -36,18 +41,26 @@ func (id *identity) name() string {
 	return user
 }
 
-// define makes macros of the functions that a text in DuckDB's dialect uses. A user's own is_member stays.
+// define makes macros of the functions that a text in DuckDB's dialect uses, and refuses those that would always be
+// true. A user's own is_member stays.
 func (id *identity) define(ctx context.Context, text string) error {
 	lower, isolated := strings.ToLower(text), id.s.barrier.reader != nil
-	if !isolated && !strings.Contains(lower, "_user") && !strings.Contains(lower, "_member") {
+	mentions := func(part string) bool { return strings.Contains(lower, part) }
+	if !isolated && !slices.ContainsFunc([]string{"_user", "_member", "has_"}, mentions) {
 		return nil
 	}
 	toks := sqltext.Lex(text)
 	for i := 1; i < len(toks)-1; i++ {
 		name, definition := strings.ToLower(toks[i].Text), ""
 		switch {
-		case isolated && toks[i+1].Is("(") && alwaysTrue.MatchString(name):
-			return errPrivilegeInView
+		case toks[i+1].Is("(") && alwaysTrue.MatchString(name):
+			if isolated {
+				return errPrivilegeInView
+			}
+			if i < 2 || !toks[i-1].Is(".") || !toks[i-2].Is(serverSchema) {
+				return fmt.Errorf("%s is not supported here, because it would be true for every user: "+
+					"use is_member('GROUP'), current_user or SHOW GRANTS", name)
+			}
 		case toks[i].Kind != syntax.WordToken, slices.ContainsFunc([]string{".", "macro", "function", "exists"}, toks[i-1].Is):
 		case name == "current_user" || name == "session_user", isolated && (name == "user" || name == "current_role"):
 			definition = "() AS " + sqltext.Literal(id.name())

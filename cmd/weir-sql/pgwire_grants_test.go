@@ -137,9 +137,18 @@ func TestPrivilegeFunctions(t *testing.T) {
 		"has_schema_privilege('g', 'usage')":                      "t",
 		"has_schema_privilege('g', 'create')":                     "f",
 		"has_schema_privilege('main', 'create')":                  "t",
+		"has_database_privilege('lake', 'CONNECT')":               "t",
+		"has_database_privilege('lake', 'create')":                "error 0A000",
 		"has_table_privilege('root', 'g.t', 'select')":            "error 0A000",
 		"has_table_privilege('g.t', 'select with grant option')":  "error 0A000",
 	} {
 		expect(t, anna, "select "+call, want)
+	}
+	for _, text := range []string{
+		"select pg_has_role('pay', 'member')", "create view v as select has_table_privilege('g.t', 'select') as may",
+	} {
+		if _, err := anna.Exec(t.Context(), text); err == nil || !strings.Contains(err.Error(), "true for every user") {
+			t.Errorf("%s: %v", text, err)
+		}
 	}
 }

@@ -168,6 +168,9 @@ CREATE MACRO pgc.has_table_privilege(t, what) AS pgc._may(t, what), (who, t, wha
 CREATE MACRO pgc.has_any_column_privilege(t, what) AS pgc._may_any(t, what), (who, t, what) AS pgc._own(who, pgc._may_any(t, what));
 CREATE MACRO pgc.has_column_privilege(t, c, what) AS pgc._may_column(t, c, what), (who, t, c, what) AS pgc._own(who, pgc._may_column(t, c, what));
 CREATE MACRO pgc.has_schema_privilege(s, what) AS pgc._may_schema(s, what), (who, s, what) AS pgc._own(who, pgc._may_schema(s, what));
+CREATE MACRO pgc._may_connect(what) AS if(lower(trim(what::VARCHAR)) = 'connect', true,
+	error('this server does not tell any privilege on the whole lake but CONNECT: use has_schema_privilege'));
+CREATE MACRO pgc.has_database_privilege(d, what) AS pgc._may_connect(what), (who, d, what) AS pgc._own(who, pgc._may_connect(what));
 
 -- Functions with one answer. No advisory lock can be taken, so there is none to release.
 CREATE MACRO pgc.pg_advisory_unlock_all() AS '';
