@@ -55,7 +55,7 @@ func TestAnalyst(t *testing.T) {
 			}
 		}
 	}
-	refuse(begin(t, Options{Lake: lake, Person: ada, Writer: ada}), writes...) // a command with their token
+	refuse(begin(t, Options{Lake: lake, Person: ada, KnownPerson: ada}), writes...) // a command with their token
 
 	s := begin(t, Options{Lake: lake, Confined: true, Person: ada, Who: "ada@here"})
 	target := filepath.Join(lake, "open", "new")

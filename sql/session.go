@@ -85,9 +85,9 @@ type Options struct {
 	// Person says who runs the statements, for the rights in databases that are not open to all;
 	// nil: nobody knows.
 	Person func(context.Context) (catalog.Person, error)
-	// Writer says who writes to a database that is open to all, because a viewer may not; nil: nobody is
-	// asked. A Confined session asks Person instead.
-	Writer func(context.Context) (catalog.Person, error)
+	// KnownPerson says who uses a database without grants, because viewers and analysts may not. It returns the zero
+	// Person if no cluster tells; nil: nobody is asked. A Confined session asks Person instead.
+	KnownPerson func(context.Context) (catalog.Person, error)
 	// Knows tells whether there is somebody of a name, who can get rights; nil: there may be.
 	Knows func(ctx context.Context, name string) (bool, error)
 	// Resolve is used in place of Knows. It also returns the catalog.Person.ID that the name has now.
@@ -208,7 +208,7 @@ func (s *Session) initialize() (err error) {
 	if s.lake, err = lake.Open(o.Lake, o.Confined); err != nil {
 		return err
 	}
-	s.lake.Identify(lake.Access{Person: o.Person, Writer: o.Writer, Sinks: o.Sinks})
+	s.lake.Identify(lake.Access{Person: o.Person, Known: o.KnownPerson, Sinks: o.Sinks})
 	s.lake.GuardsFiles = o.GrantsOnFiles
 	if o.Home != "" {
 		if err := s.lake.GuardHome(o.Home, o.HomePerson); err != nil {

@@ -18,7 +18,7 @@ func TestViewerWrites(t *testing.T) {
 	ask(t, root, `create table open.t as select 1 as id; create table plain as select 1 as id; create view open.v as select id from open.t;
 		create schema hers; alter database hers owner to vera; create table granted.t (id int); grant modify on database granted to vera`)
 	vera := func(context.Context) (catalog.Person, error) { return catalog.Person{Name: "vera", Viewer: true}, nil }
-	for _, o := range []Options{{Lake: lake, Confined: true, Person: vera}, {Lake: lake, Person: vera, Writer: vera}} {
+	for _, o := range []Options{{Lake: lake, Confined: true, Person: vera}, {Lake: lake, Person: vera, KnownPerson: vera}} {
 		s := begin(t, o)
 		ask(t, s, "create or replace table hers.t as select * from open.v; insert into granted.t values (1); create temp table mine as select 1 as id")
 		for _, text := range []string{

@@ -2,9 +2,13 @@ package main
 
 import (
 	"bytes"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 )
 
@@ -45,5 +49,58 @@ func TestLakeRefersToSecrets(t *testing.T) {
 	}
 	if _, err := printed("--lake", filepath.Join(dir, "${secret:none}"), "select 1"); err == nil || !strings.Contains(err.Error(), "--lake: secret:none") {
 		t.Errorf("a missing secret: %v", err)
+	}
+}
+
+// A command holds a user whom the cluster knows to the same rule as a server does.
+func TestAnAnalystsCommandReadsOnlyWithAGrant(t *testing.T) {
+	var refusals atomic.Int32
+	cluster := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		role := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer ")
+		if role == "foreign" {
+			refusals.Add(1)
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		w.Header().Set("Content-Type", "application/json")
+		fmt.Fprintf(w, `{"name": %q, "role": %[1]q, "known": true}`, role)
+	}))
+	defer cluster.Close()
+	lake, outside := t.TempDir(), t.TempDir()
+	as := func(role, text string) (string, error) {
+		return printed("--lake", lake, "--job-manager", cluster.URL, "--token", role, "-o", "csv", text)
+	}
+	own := "delta.`" + outside + "`"
+	_, err := as("admin", "create table open.t as select 1 as n; create table gold.t as select 2 as n;"+
+		"create table "+own+" as select 3 as n; grant select on gold.t to analyst, viewer")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, role := range []string{"analyst", "viewer"} {
+		for _, text := range []string{"from open.t", "describe history open.t", "from delta.`" + lake + "/open/t`"} {
+			if got, err := as(role, text); err == nil || !strings.Contains(err.Error(), "has the role "+role) {
+				t.Errorf("%s, %s: %q, %v", role, text, got, err)
+			}
+		}
+	}
+	csv := filepath.Join(t.TempDir(), "own.csv")
+	if err := os.WriteFile(csv, []byte("n\n4\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, tt := range [][3]string{
+		{"analyst", "from gold.t", "2"},
+		{"analyst", "from " + own, "3"},
+		{"analyst", "from '" + csv + "'", "4"},
+		{"analyst", "create temp table mine as select 5 as n; from mine", "5"},
+		{"analyst", "select string_agg(table_schema) as n from information_schema.tables", "gold"},
+		{"operator", "from open.t", "1"},
+		{"foreign", "from open.t; from open.t", "1"},
+	} {
+		if got, err := as(tt[0], tt[1]); err != nil || !strings.HasSuffix(got, "n\n"+tt[2]+"\n") {
+			t.Errorf("%s, %s: %q, %v", tt[0], tt[1], got, err)
+		}
+	}
+	if n := refusals.Load(); n != 1 {
+		t.Errorf("a cluster that does not know the user was asked %d times", n)
 	}
 }

@@ -32,7 +32,7 @@ func diffCommand() *cobra.Command {
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			cluster, secrets := people.Of(cmd), secret.New(target.Find(cmd, ".").SecretsDir())
-			o.Person = cluster.Me
+			o.Person, o.KnownPerson = cluster.Me, cluster.MeIfKnown
 			o.External = sql.External{Connectors: connectors(), Reveal: secrets.RevealAll}
 			o.External.Settings = func(ctx context.Context) (map[string]string, error) {
 				all, err := cluster.Kafka(ctx)

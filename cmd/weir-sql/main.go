@@ -148,7 +148,7 @@ func command() *cobra.Command {
 			if o.External, err = kafka.external(cmd, door.Cluster); err != nil {
 				return err
 			}
-			o.Person, o.Writer, o.Resolve = door.Me, door.Writer, door.Resolve
+			o.Person, o.KnownPerson, o.Resolve = door.Me, door.MeIfKnown, door.Resolve
 			o.Sinks = func(ctx context.Context) []catalog.Sink { return door.Sinks(cmd)(ctx, "") }
 			if server.forScript {
 				return serveScript(cmd, door, server, o)

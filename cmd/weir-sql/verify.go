@@ -69,7 +69,7 @@ status is also 4 if a view is skipped, and no further check has compared all of 
 				return errors.New("--version is the number of a version, from 0 on: DESCRIBE HISTORY lists them")
 			}
 			cluster := people.Of(cmd)
-			o.Person = cluster.Me
+			o.Person, o.KnownPerson = cluster.Me, cluster.MeIfKnown
 			if o.External, err = kafka.external(cmd, cluster); err != nil {
 				return err
 			}

@@ -17,7 +17,7 @@ func TestWriter(t *testing.T) {
 	server := serveMe(k)
 	writer := func(token string) (catalog.Person, error) {
 		at := &target.Target{Cluster: target.Cluster{Address: server.URL, Token: token}}
-		return people.New(at, clock.Wall()).Writer(t.Context())
+		return people.New(at, clock.Wall()).MeIfKnown(t.Context())
 	}
 	for _, role := range []token.Role{token.Viewer, token.Operator} {
 		said, err := k.Create(string(role), role, 0)

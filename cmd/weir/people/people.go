@@ -59,9 +59,9 @@ func (c *Cluster) Me(ctx context.Context) (catalog.Person, error) {
 	return c.Who(ctx, token)
 }
 
-// Writer returns who runs a command that writes to an open database. A lake needs no cluster, so that is
+// MeIfKnown returns who runs a command that uses an open database. A lake needs no cluster, so that is
 // nobody in particular if the command has no token or no job manager answers.
-func (c *Cluster) Writer(ctx context.Context) (catalog.Person, error) {
+func (c *Cluster) MeIfKnown(ctx context.Context) (catalog.Person, error) {
 	if c.target.Token == "" || c.target.Err() != nil {
 		return catalog.Person{}, nil
 	}

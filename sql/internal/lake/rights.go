@@ -20,11 +20,12 @@ import (
 // A guard knows who runs a session's statements, and what he may do.
 type guard struct {
 	person func(context.Context) (catalog.Person, error) // nil: nobody knows
-	writer func(context.Context) (catalog.Person, error) // as Access.Writer; nil: nobody is asked
+	known  func(context.Context) (catalog.Person, error) // as Access.Known; nil: nobody is asked
 	rights *catalog.Rights                               // those that hold for what runs; nil: nobody has looked
 	verb   string                                        // of what runs in a transaction; "": it is in none
 
-	readOnly bool
+	readOnly  bool
+	anonymous bool // known could not name the user, so reads do not wait for it again
 }
 
 // stages reports whether the statement runs in a transaction that can stage its commits.
@@ -90,8 +91,7 @@ func (l *Lake) May(ctx context.Context, path []string, need ...catalog.Right) er
 // none for what is not there, because DuckDB has such names too, as those of PostgreSQL's catalog.
 func (l *Lake) maySee(ctx context.Context, path []string) error {
 	err := l.May(ctx, path, catalog.See)
-	if !l.Confined || IsLocation(path) || !errors.As(err, new(*catalog.DeniedError)) ||
-		l.guard.rights.Closed(l.object(path)) {
+	if IsLocation(path) || !errors.As(err, new(*catalog.DeniedError)) || l.guard.rights.Closed(l.object(path)) {
 		return err
 	}
 	database, name := stmt.InCatalog(path)
@@ -222,14 +222,19 @@ func (l *Lake) decide(ctx context.Context, on catalog.Object, need ...catalog.Ri
 	return l.guard.rights.Decide(who, on, need...)
 }
 
-// mayInOpen is decide for an object without grants, which viewers and analysts may not use. Only a
-// server asks who reads it: any other session has the lake's files, and must work without a cluster.
+// mayInOpen is decide for an object without grants, which viewers and analysts may not use. A session outside a server
+// has the lake's files and must work without a cluster, so it also reads for a user whom nobody can name.
 func (l *Lake) mayInOpen(ctx context.Context, on catalog.Object, need []catalog.Right) error {
 	g := &l.guard
-	if g.writer == nil || !l.Confined && !catalog.Writes(need...) {
+	localRead, outside := !l.Confined && !catalog.Writes(need...), IsLocation([]string{on.Database, on.Name})
+	if g.known == nil || localRead && (g.anonymous || outside) {
 		return nil
 	}
-	who, err := g.writer(ctx)
+	who, err := g.known(ctx)
+	if localRead && (err != nil || who.Name == "") {
+		g.anonymous = ctx.Err() == nil
+		return ctx.Err()
+	}
 	if err != nil {
 		return err
 	}
@@ -362,15 +367,15 @@ func (l *Lake) Restrict(verb string, readOnly bool) (end func()) {
 // Access says who uses a lake. Each function may be nil.
 type Access struct {
 	Person func(context.Context) (catalog.Person, error) // who runs the statements
-	Writer func(context.Context) (catalog.Person, error) // who writes to a database that is open to all
+	Known  func(context.Context) (catalog.Person, error) // the same, or the zero Person if no cluster tells
 	Sinks  func(context.Context) []catalog.Sink          // where jobs write tables
 }
 
-// Identify must precede the first use of the lake. A confined lake asks Person in place of Writer.
+// Identify must precede the first use of the lake. A confined lake asks Person in place of Known.
 func (l *Lake) Identify(a Access) {
-	l.guard.person, l.guard.writer, l.sinks = a.Person, a.Writer, a.Sinks
+	l.guard.person, l.guard.known, l.sinks = a.Person, a.Known, a.Sinks
 	if l.Confined {
-		l.guard.writer = a.Person
+		l.guard.known = a.Person
 	}
 }
 
