@@ -39,7 +39,7 @@ type Token struct {
 	Groups []string `json:"groups,omitempty"`
 	// Replaced has the hashes from before rotations, each with the time until which it is valid.
 	Replaced map[string]int64 `json:"replaced,omitempty"`
-	// Expired has the roles of the expired tokens whose name this one has taken, by their IDs. Their jobs go on.
+	// Expired has the roles of the expired tokens whose name this one has taken, by their IDs. Their work goes on.
 	Expired map[string]Role `json:"expired,omitempty"`
 }
 

@@ -211,16 +211,10 @@ func (k *Keeper) authenticateHash(h string) (Caller, error) {
 		return Caller{}, errors.New("this token was revoked, or is of another cluster")
 	case h != t.Hash && k.now().UnixMicro() >= t.Replaced[h]:
 		return Caller{}, fmt.Errorf("this token of %s was replaced by a rotation", t.Name)
-	}
-	return k.callerOf(t)
-}
-
-// callerOf returns the owner of a token, unless the token has expired.
-func (k *Keeper) callerOf(t Token) (Caller, error) {
-	if t.expired(k.now().UnixMicro()) {
+	case t.expired(k.now().UnixMicro()):
 		return Caller{}, errors.New(t.String())
 	}
-	return Caller{Name: t.Name, Role: t.Role, ID: t.ID, Groups: t.Groups}, nil
+	return t.callerWith(t.ID), nil
 }
 
 // hash returns the SHA-256 of a token in hex. Unlike a password, a token has 128 random bits, so it needs neither a

@@ -87,9 +87,8 @@ func (c Caller) Reference() string {
 	return c.Name + idSeparator + c.ID
 }
 
-// Holds reports whether a Caller.Reference refers to t. Access tokens are matched by name, so a new token inherits the
-// work of an earlier one with its name. Users of single sign-on are matched by ID, so they neither inherit work nor
-// pass it on.
+// Holds reports whether a Caller.Reference refers to t. Access tokens are matched by name, so t also holds the work of
+// an earlier one with its name. Users of single sign-on are matched by ID, so they neither inherit work nor pass it on.
 func (t *Token) Holds(reference string) bool {
 	name, id, _ := strings.Cut(reference, idSeparator)
 	if t.IsUser() || strings.HasPrefix(id, userPrefix) {
@@ -98,14 +97,28 @@ func (t *Token) Holds(reference string) bool {
 	return t.Name == name
 }
 
-// Rights resolves a Caller.Reference to the caller with their current role. The error says why they no longer have one.
+// callerWith returns who has an ID under the name of t: t itself, or an expired token whose name it has taken.
+// Expiry ends only the logins with a token, and not the work that was submitted with it. The role is Anyone for any
+// other ID.
+func (t *Token) callerWith(id string) Caller {
+	if t.ID == id {
+		return Caller{Name: t.Name, Role: t.Role, ID: id, Groups: t.Groups}
+	}
+	return Caller{Name: t.Name, Role: t.Expired[id], ID: id}
+}
+
+// Rights resolves the Caller.Reference of a DAG's submitter to the caller with their current role. It fails after a
+// revocation.
 func (k *Keeper) Rights(reference string) (Caller, error) {
-	name, _, _ := strings.Cut(reference, idSeparator)
+	name, id, _ := strings.Cut(reference, idSeparator)
 	if k.Secret == "" || reference == "" || reference == secretName {
 		return Caller{Name: name, Role: Admin}, nil
 	}
 	if t, ok := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) }); ok {
-		return k.callerOf(t)
+		if who := t.callerWith(id); who.Role != Anyone {
+			return who, nil
+		}
+		return t.callerWith(t.ID), nil // up to 0.5.0, a new token took the DAGs of its name over
 	}
 	if reference == anonymousName { // the work was submitted before the cluster had a secret
 		return Caller{Name: name, Role: Admin}, nil
@@ -113,18 +126,17 @@ func (k *Keeper) Rights(reference string) (Caller, error) {
 	return Caller{}, fmt.Errorf("the token of %s was revoked", name)
 }
 
-// Owner resolves the Caller.Reference of somebody who has submitted a job. A job needs no login, so unlike Rights it
-// ignores expiry, and a later token of the same name takes nothing over. After a revocation, the role is Anyone.
+// Owner resolves the Caller.Reference of somebody who has submitted a job. After a revocation, the role is Anyone.
+// Unlike with Rights, a later token of the same name takes nothing over.
 func (k *Keeper) Owner(reference string) Caller {
 	name, id, _ := strings.Cut(reference, idSeparator)
 	if k.Secret == "" || WithoutToken(reference).Role == Admin {
 		return Caller{Name: name, Role: Admin}
 	}
-	t, _ := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) })
-	if t.Role != Anyone && t.ID == id {
-		return Caller{Name: t.Name, Role: t.Role, ID: t.ID, Groups: t.Groups}
+	if t, ok := k.Book.findFirst(func(t *Token) bool { return t.Holds(reference) }); ok {
+		return t.callerWith(id)
 	}
-	return Caller{Name: name, Role: t.Expired[id], ID: id}
+	return Caller{Name: name, ID: id}
 }
 
 // WithoutToken returns the caller of a name that no token has. That is an admin for the cluster secret and for the

@@ -136,7 +136,13 @@ func TestPass(t *testing.T) {
 	delete(running, "load")
 	is("one that ended", credential, Caller{}, "has ended")
 	now.Advance(24 * time.Hour)
-	is("a day later", k.Pass(anna, "check"), Caller{}, "the token of anna expired")
+	is("after her token has expired", k.Pass(anna, "check"), Caller{Name: "anna", Role: Submitter}, "")
+	if _, err := k.Create("anna", Admin, 0); err != nil {
+		t.Fatal(err)
+	}
+	if who, err := k.Who(k.Pass(anna, "check")); err != nil || who.Role != Submitter || who.Reference() != anna {
+		t.Errorf("a new token of her name gives the task %+v, %v", who, err)
+	}
 	if err := k.Revoke("anna"); err != nil {
 		t.Fatal(err)
 	}

@@ -5,6 +5,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/cluster/token"
@@ -55,6 +56,23 @@ func TestTokenCommand(t *testing.T) {
 		if got := w.Header().Get("WWW-Authenticate"); w.Code != http.StatusUnauthorized || !strings.HasPrefix(got, want) {
 			t.Errorf("mode %q: %d, %q, want %s", mode, w.Code, got, want)
 		}
+	}
+}
+
+// The expiry of a token ends its logins, and only a revocation stops its DAGs.
+func TestADAGOutlivesItsToken(t *testing.T) {
+	c := startGuarded(t, node.Options{})
+	expired := must(c.keeper.Create("ci", token.Submitter, time.Nanosecond))
+	c.refuses("expired", "list", "--token", expired)
+	process := &schedule.Process{Command: []string{"true"}}
+	dag := schedule.DAG{Name: "d", Tasks: []schedule.Task{{Name: "t", Process: process}}}
+	c.must(c.Scheduler.SubmitDAG(t.Context(), dag, token.Caller{Name: "ci", ID: c.keeper.IDs()["ci"]}.Reference()))
+	c.options.Secret = clusterSecret // only now does the leader check the submitters
+	c.start()
+	c.ok("dag", "run", "d", "--wait")
+	c.ok("token", "revoke", "ci")
+	if out, _, err := c.weir("dag", "run", "d", "--wait"); err == nil {
+		t.Errorf("after the revocation: %s", out)
 	}
 }
 

@@ -38,23 +38,17 @@ func (g *Guard) CreateToken(
 	if err != nil {
 		return "", "", err
 	}
-	var notes, lost []string
+	note, holder := "", catalog.Person{Name: name, ID: k.IDs()[name]}
 	if lakeErr != nil {
-		notes = append(notes, fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
-			"whether there are some (%v)", name, g.opts.Secrets.HideError(lakeErr)))
-	} else {
-		lost = grantsOfEarlierHolders(permit.rights, catalog.Person{Name: name, ID: k.IDs()[name]})
+		note = fmt.Sprintf("does not inherit the grants of any earlier %s, and the lake did not tell "+
+			"whether there are some (%v)", name, g.opts.Secrets.HideError(lakeErr))
+	} else if lost := grantsOfEarlierHolders(permit.rights, holder); lost != nil {
+		note = fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
+			name, strings.Join(lost, ", "))
 	}
-	if lost != nil {
-		notes = append(notes, fmt.Sprintf("does not inherit the grants of the earlier %s on %s, so grant them again",
-			name, strings.Join(lost, ", ")))
-	}
-	if dags != nil {
-		notes = append(notes, fmt.Sprintf("takes over the DAGs of the expired %s (%s)", name, strings.Join(dags, ", ")))
-	}
-	if notes != nil {
+	if note != "" {
 		warning = fmt.Sprintf("this token %s; to replace a token and keep its grants, use weir token rotate %s in place "+
-			"of revoke and create", strings.Join(notes, "; it "), name)
+			"of revoke and create", note, name)
 		g.opts.Log.Warn("a token may have reused a name", "warning", warning) // older clients do not show the warning
 	}
 	return secret, warning, nil
