@@ -74,6 +74,7 @@ const (
 	JobBehind          = ProblemKind(model.Behind)
 	RecordsRejected    = ProblemKind(model.RecordsRejected)
 	RetractionsDropped = ProblemKind(model.RetractionsDropped)
+	SubmitterUnknown   = ProblemKind(model.SubmitterUnknown)
 )
 
 // A DatasetState says whether a dataset is affected by a problem.

@@ -3,6 +3,7 @@ package jobmanager
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/jobmanager/fsm"
@@ -50,6 +51,18 @@ func (m *Manager) SetAccess(ctx context.Context, j *fsm.Job, to fsm.Access) erro
 		m.Continue(j.ID)
 	}
 	return nil
+}
+
+// UncheckedReason is the text of the condition SubmitterUnknown.
+const UncheckedReason = "the job uses data or files that need a grant, but its submitter is unknown, so no REVOKE " +
+	"can stop it: let a user who has the privileges apply or upgrade it"
+
+// accessConditions returns the conditions that follow from the Access of a job.
+func accessConditions(j *fsm.Job) []Condition {
+	if !j.Access.Unchecked || j.Phase.Terminal() {
+		return nil
+	}
+	return []Condition{{Kind: SubmitterUnknown, Since: time.UnixMicro(j.Submitted).UTC(), Text: UncheckedReason}}
 }
 
 // staysSuspended reports whether a job, which may be nil, must not run as it is.

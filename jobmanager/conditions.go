@@ -27,7 +27,7 @@ import (
 
 // ConditionKinds returns all kinds, causes before their likely effects.
 func ConditionKinds() []ConditionKind {
-	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind}
+	return []ConditionKind{RetractionsDropped, Blocked, RecordsRejected, Behind, SubmitterUnknown}
 }
 
 // markConditions sets InTrouble for the conditions that Info.Trouble already describes.

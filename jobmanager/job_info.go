@@ -134,7 +134,8 @@ func (m *Manager) info(j *fsm.Job) Info {
 	i.Hints.OfCommits = halted == "" && v.commitTrouble
 	i.Hints.OfSources = cmp.Or(halted, v.trouble, v.describeBypassedSinks()) == ""
 	i.Conditions, i.Observed = v.conditions(&j.Plan.Graph, j.Phase == fsm.Running, at), v.monitor.began
-	i.Conditions, i.Notes = sortConditions(append(i.Conditions, rounds.blocked...)), append(i.Notes, rounds.notes...)
+	i.Conditions = sortConditions(slices.Concat(i.Conditions, rounds.blocked, accessConditions(j)))
+	i.Notes = append(i.Notes, rounds.notes...)
 	if i.Trouble == "" {
 		i.Trouble = describeConditions(rounds.blocked)
 	}

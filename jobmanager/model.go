@@ -30,6 +30,7 @@ type (
 // Their values, which package model documents.
 const (
 	RetractionsDropped = model.RetractionsDropped
+	SubmitterUnknown   = model.SubmitterUnknown
 	Blocked            = model.Blocked
 	RecordsRejected    = model.RecordsRejected
 	Behind             = model.Behind

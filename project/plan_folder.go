@@ -56,7 +56,8 @@ func (p *jobPlanner) planFolderJob(j *Job, given api.JobRequest) *FolderStep {
 	switch {
 	case last == nil || last.Phase.Terminal():
 		s.Action, s.submit = Start, true
-	case !maps.Equal(last.Params, s.Params) || !p.hasCode(last, j) || last.Denied != "":
+	case !maps.Equal(last.Params, s.Params) || !p.hasCode(last, j) || last.Denied != "" ||
+		last.Has(model.SubmitterUnknown):
 		s.request.Parallelism, s.request.Options.Autoscale = 0, nil // they are for jobs that start
 		answer, err := p.ask(&s.Step)
 		if err != nil {

@@ -177,6 +177,9 @@ func (p *jobPlanner) chooseAction(s *Step) (differs bool) {
 	case running.Denied != "":
 		s.Action, s.submit = Change, true
 		s.Details = append(s.Details, "its submitter has lost a privilege, so it is suspended, and goes on with yours")
+	case running.Has(model.SubmitterUnknown):
+		s.Action, s.submit = Change, true
+		s.Details = append(s.Details, "its submitter is unknown, so it goes on with your privileges")
 	case differs || options != j.optionsDigest():
 		s.Action, s.submit = Change, true
 	}

@@ -58,8 +58,8 @@ var metricLabels = []entry{
 	{"dataset", "a table, a topic or another output of a project, as `weir status` names it."},
 	{"project", "the name of the project."},
 	{"phase", "the phase of the job, as `weir list` shows it."},
-	{"kind", "`behind`, `records_rejected`, `job_blocked` or `retractions_dropped`, as in `weir status`. " +
-		"With `dataset`, the kind of a finding."},
+	{"kind", "`behind`, `records_rejected`, `job_blocked`, `retractions_dropped` or `submitter_unknown`, as in " +
+		"`weir status`. With `dataset`, the kind of a finding."},
 	{"input", "the input or split that holds back the watermark."},
 	{"class", "`write` or `read`, which object stores price differently."},
 	{"load", "`idle` or `busy`, as in `weir status`."},

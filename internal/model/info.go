@@ -40,6 +40,7 @@ const (
 	Blocked            ConditionKind = "job_blocked" // an external system does not answer, or refuses requests
 	RecordsRejected    ConditionKind = "records_rejected"
 	Behind             ConditionKind = "behind"
+	SubmitterUnknown   ConditionKind = "submitter_unknown" // it needs a grant, and nobody can be held to that
 )
 
 // EdgeInfo sums what passes from one operator to another.
@@ -144,6 +145,11 @@ func (i *Info) HeldUp() string {
 		return ""
 	}
 	return i.Trouble
+}
+
+// Has reports whether the job has a condition of a kind.
+func (i *Info) Has(kind ConditionKind) bool {
+	return slices.ContainsFunc(i.Conditions, func(c Condition) bool { return c.Kind == kind })
 }
 
 // Idle reports whether the job runs and has skipped its last checkpoint because nothing had changed.

@@ -11,6 +11,8 @@ type Access struct {
 	Inherited bool `json:"inherited,omitempty"`
 	// Denied says which privilege the submitter has lost. The job stays suspended until it is empty again.
 	Denied string `json:"denied,omitempty"`
+	// Unchecked says that the job needs a privilege, and that an earlier release did not record its submitter.
+	Unchecked bool `json:"unchecked,omitempty"`
 }
 
 // IsOwnedBy reports whether all of the job comes from one user.

@@ -23,6 +23,8 @@ import (
 // Invariants:
 //   - A job needs while it runs what it needed to be submitted.
 //   - Only a denial suspends a job. While the lake or the job's pack cannot be read, the last decision stands.
+//   - A job whose submitter an earlier release did not record is never suspended, because it may well have the right
+//     to run. It fails the status instead, for as long as it needs more than everyone may do.
 
 // How often the grants are read. Each request to an object store costs money.
 const (
@@ -48,6 +50,7 @@ type Watcher struct {
 
 	attributed bool
 	retryAt    int                         // the tick at which Submitters may be called again
+	unknown    map[dataflow.Pipeline]bool  // those whose submitters were not found
 	decisions  map[dataflow.JobID]decision // of the live jobs
 	changing   sync.Map                    // the IDs of the jobs that are being suspended or resumed
 	changes    sync.WaitGroup
@@ -55,6 +58,9 @@ type Watcher struct {
 
 // A decision is kept until the grants, the submitter or the job change.
 type decision struct{ basis, denied string }
+
+// UnknownSubmitter stands for the submitter of a job that has none. It may do only what is open to everyone.
+var UnknownSubmitter = token.Caller{Name: "unknown user"}
 
 // retryTicks is the pause after the submitters could not be found out.
 const retryTicks = 60
@@ -83,8 +89,13 @@ func (w *Watcher) attribute(ctx context.Context, tick int) {
 		return
 	}
 	submitters, err := w.Submitters(ctx)
+	w.unknown = map[dataflow.Pipeline]bool{}
 	for _, j := range w.Jobs.Unfinished() {
-		if j.Access.Submitter == "" && submitters[j.ID] != "" {
+		switch {
+		case j.Access.Submitter != "":
+		case submitters[j.ID] == "":
+			w.unknown[j.Pipeline] = true
+		default:
 			err = errors.Join(err, w.Jobs.SetAccess(ctx, j, fsm.Access{Submitter: submitters[j.ID]}))
 		}
 	}
@@ -100,11 +111,14 @@ func (w *Watcher) review(ctx context.Context) {
 	before := w.decisions
 	w.decisions = map[dataflow.JobID]decision{}
 	for _, j := range w.Jobs.Unfinished() {
-		if j.Access.Submitter == "" {
+		who, known := UnknownSubmitter, j.Access.Submitter != ""
+		if known {
+			who = w.Owner(j.Access.Submitter)
+		} else if !w.unknown[j.Pipeline] { // the cluster's own
 			continue
 		}
 		var d decision
-		if who := w.Owner(j.Access.Submitter); who.Role != token.Admin {
+		if who.Role != token.Admin {
 			p, err := anyone()
 			if err != nil {
 				continue
@@ -117,7 +131,9 @@ func (w *Watcher) review(ctx context.Context) {
 			}
 		}
 		w.decisions[j.ID] = d
-		if d.denied != j.Access.Denied || d.denied != "" && j.Phase != fsm.Suspended {
+		if !known {
+			w.mark(ctx, j, d.denied != "")
+		} else if d.denied != j.Access.Denied || d.denied != "" && j.Phase != fsm.Suspended {
 			w.enforce(ctx, j, d.denied)
 		}
 	}
@@ -148,6 +164,16 @@ func (w *Watcher) decide(ctx context.Context, anyone *Permit, who token.Caller, 
 	}
 	return lost + ". It goes on from its state when the privilege is back, or when a user who has it applies or " +
 		"upgrades the job", nil
+}
+
+// mark records whether a job without a submitter needs a privilege.
+func (w *Watcher) mark(ctx context.Context, j *fsm.Job, unchecked bool) {
+	if j.Access.Unchecked == unchecked {
+		return
+	}
+	if err := w.Jobs.SetAccess(ctx, j, fsm.Access{Unchecked: unchecked}); err != nil && ctx.Err() == nil {
+		w.Guard.opts.Log.Debug("the job is not marked yet", "job", j.ID, "err", err) // the next review tries again
+	}
 }
 
 // enforce suspends or resumes a job in the background, because one job's checkpoint must not delay the next job.

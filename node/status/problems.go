@@ -167,6 +167,11 @@ func (in *inspection) conditions(r *api.Resource, connectors *spec.Registry) {
 			if slices.ContainsFunc(r.Outputs, func(o api.Output) bool { return o.Mode == api.WriteDeadLetters }) {
 				p.Help = "errors list " + r.Name
 			}
+		case jobmanager.SubmitterUnknown:
+			p.Summary, p.Datasets = "runs without a check of its privileges", nil // their rows are right
+			if in.Name != "" {
+				p.Help = "apply"
+			}
 		case jobmanager.RetractionsDropped:
 			p.Summary = "has dropped retractions, so its results are wrong until they are rebuilt without a TTL"
 			if in.Name != "" && len(p.Datasets) > 0 && p.Datasets[0].Kind == api.TableDataset {

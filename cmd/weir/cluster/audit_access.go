@@ -124,9 +124,6 @@ func (r *accessReview) run(ctx context.Context) error {
 			f.Lost, f.Reason = true, j.Denied
 			r.findings = append(r.findings, f)
 		case j.Submitter != "": // the cluster checks it itself
-		case by == "":
-			f.Reason = "the audit log does not say who submitted it, so no grants apply until it is submitted again"
-			r.findings = append(r.findings, f)
 		default:
 			if err := r.checkJob(ctx, f, by, true, j); err != nil {
 				return err
@@ -178,7 +175,7 @@ func runsJob(t api.Task) bool  { return strings.HasPrefix(t.Does, "job ") }
 func runsCode(t api.Task) bool { return !runsJob(t) && t.Does != "waits" && t.Does != "nothing" }
 
 // checkJob adds f to the findings unless a user may run a job. by is a token.Caller.Reference if exact is set, and
-// otherwise the name under which any token takes a DAG over.
+// otherwise the name of a DAG's submitter. It is empty if the submitter is unknown.
 func (r *accessReview) checkJob(ctx context.Context, f accessFinding, by string, exact bool, j jobmanager.Info) error {
 	who, signsOn, err := r.identify(ctx, token.NameOf(by))
 	if err != nil {
@@ -194,6 +191,8 @@ func (r *accessReview) checkJob(ctx context.Context, f accessFinding, by string,
 	switch f.Submitter = who.Name; {
 	case err != nil:
 		return err
+	case lost != "" && by == "":
+		f.Lost, f.Reason = true, jobmanager.UncheckedReason
 	case lost != "" && signsOn:
 		f.Reason = lost + ", unless one of their groups has it"
 	case lost != "":
@@ -209,6 +208,9 @@ func (r *accessReview) checkJob(ctx context.Context, f accessFinding, by string,
 
 // identify returns the holder of a name, and whether they use single sign-on, whose groups the cluster does not tell.
 func (r *accessReview) identify(ctx context.Context, name string) (who token.Caller, signsOn bool, _ error) {
+	if name == "" {
+		return access.UnknownSubmitter, false, nil
+	}
 	i := slices.IndexFunc(r.tokens, func(t api.Token) bool { return t.Name == name })
 	if i < 0 {
 		return token.WithoutToken(name), false, nil
