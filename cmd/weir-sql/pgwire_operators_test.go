@@ -119,6 +119,35 @@ func TestOperatorsSetting(t *testing.T) {
 	expect(t, c, "reset operators; show operators", "postgresql")
 }
 
+// A function keeps the meaning that it was created with, as a view does. A macro can only have DuckDB's.
+func TestOperatorsInFunctionsAndMacros(t *testing.T) {
+	address := serve(t, 3)
+	plain, duck := connect(t, address), connect(t, address+"?operators=duckdb")
+	postgres := connect(t, address+"?operators=postgresql")
+	expect(t, plain, "create table t as select * from (values (7), (null)) v(n)")
+	for _, tt := range [][3]string{
+		{"create function half(x int) returns double return x / 2", "select half(7)", "3"},
+		{"create function ratio(b decimal(9,2), a decimal(9,2)) return b / a", "select ratio(1, 8)", "0.125000000000000000"},
+		{"create function third(x double, y int default 7 / 2) return x / y", "select third(4.5)", "1.5"},
+		{"create function top(d int) returns table return select n / d as q from t order by n desc limit 1",
+			"select q is null from top(2)", "t"},
+		{"create function item(a int[], i int) return a[i]", "select item([1, 2], -1) is null", "t"},
+	} {
+		expect(t, plain, tt[0], "error 55000")
+		expect(t, postgres, tt[0])
+		expect(t, postgres, tt[1], tt[2])
+		expect(t, duck, tt[1], tt[2])
+	}
+	expect(t, postgres, "create temp function own(x int) return x / 2; select own(7)", "3")
+	for _, kind := range []string{"macro", "temp macro", "function", "temp function"} {
+		text := "create or replace " + kind + " m(x) as x / 2"
+		expect(t, plain, text, "error 42601")
+		expect(t, postgres, text, "error 42601")
+		expect(t, duck, text+"; select m(7)", "3.5")
+		expect(t, postgres, "create or replace "+kind+" m(x) as x + 2; select m(7)", "9")
+	}
+}
+
 // A cast to numeric fails where it would have to round.
 func TestNumericIsNotRoundedSilently(t *testing.T) {
 	c := connect(t, serve(t, 1))

@@ -24,7 +24,7 @@ type exprRewriter struct {
 
 	postgres  bool                   // operators get PostgreSQL's meaning
 	undecided bool                   // the statement writes, and nobody has chosen a meaning
-	stored    bool                   // it defines a view, whose rows are not known yet
+	stored    bool                   // it defines a view or a function, whose rows are not known yet
 	written   *syntax.Query          // whose rows it writes, or nil
 	wide      bool                   // rewrites may make decimals with numericScale places
 	types     map[syntax.Expr]string // as far as they were needed
@@ -81,7 +81,7 @@ func (w *exprRewriter) statement(first int) {
 	}
 	statement, _ := syntax.Parse(string(text), syntax.DuckDB) // the session reports the error
 	switch n := statement.(type) {
-	case *syntax.CreateView, *syntax.AlterView:
+	case *syntax.CreateView, *syntax.AlterView, *syntax.CreateSQLFunction:
 		w.stored = true
 	case *syntax.Insert:
 		w.written = n.Query
@@ -91,8 +91,12 @@ func (w *exprRewriter) statement(first int) {
 	switch n := statement.(type) {
 	case *syntax.Query, *syntax.Insert, *syntax.Update, *syntax.Delete, *syntax.Merge, *syntax.Explain:
 		w.visit(n, nil)
+	case *syntax.CreateSQLFunction:
+		w.function(n)
 	case *syntax.Raw:
-		if !w.is(first, "create", "drop") { // an index, for example
+		if w.is(first+1, "function") || w.is(first+1, "or") && w.is(first+3, "function") {
+			w.macro(n)
+		} else if !w.is(first, "create", "drop") { // an index, for example
 			w.visit(n, nil)
 		}
 	case *syntax.CreateTable, *syntax.CreateView, *syntax.AlterView, *syntax.Describe:
@@ -106,9 +110,34 @@ func (w *exprRewriter) statement(first int) {
 		as := slices.IndexFunc(w.toks, func(t syntax.Token) bool { return t.Is("as") })
 		if as > first && (n.Kind == "TABLE" || n.Kind == "VIEW") {
 			w.statement(as + 1)
+		} else if as > first && (n.Kind == "MACRO" || n.Kind == "FUNCTION") {
+			w.macro(n)
 		}
 	}
 }
+
+// function rewrites the defaults and the body of an SQL function, which sees its parameters like the columns of a row.
+func (w *exprRewriter) function(n *syntax.CreateSQLFunction) {
+	var columns []string
+	for _, p := range n.Parameters {
+		if p.Default != nil {
+			w.visit(p.Default, p)
+		}
+		columns = append(columns, "CAST(NULL AS "+w.sql(p.Type)+") AS "+p.Name.Of(w.src))
+	}
+	if columns != nil {
+		w.scope = &scope{from: "(SELECT " + strings.Join(columns, ", ") + ") AS " + n.Name[len(n.Name)-1].Of(w.src)}
+	}
+	if n.Query != nil {
+		w.visit(n.Query, n)
+	} else {
+		w.visit(n.Value, n)
+	}
+}
+
+// macro handles the definition of a macro like other syntax that only DuckDB has. Its parameters have no types, on
+// which PostgreSQL's meaning of an operator depends.
+func (w *exprRewriter) macro(n syntax.Node) { w.visit(&syntax.Raw{Span: n.Pos()}, nil) }
 
 func children(parent syntax.Node) (all []syntax.Node) {
 	syntax.Walk(parent, func(n syntax.Node) bool {

@@ -116,7 +116,7 @@ func (w *exprRewriter) wideReader(cast syntax.Node, try bool) string {
 	case try:
 		return "lambda v: CASE WHEN " + rounds + " THEN NULL ELSE TRY_" + read + " END"
 	case w.stored && !w.dry:
-		w.err = faultf("22003", "in a view, %s may get a value with more than 18 decimal places%s", text, cure)
+		w.err = faultf("22003", "in a view or a function, %s may get a value with more than 18 decimal places%s", text, cure)
 	}
 	failure := quote(tooManyPlaces + " in " + text + cure)
 	return "lambda v: CASE WHEN " + rounds + " THEN error(" + failure + ") ELSE " + read + " END"
