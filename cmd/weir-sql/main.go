@@ -324,7 +324,7 @@ func serve(cmd *cobra.Command, door *people.Door, s *sqlServer, o sql.Options) (
 	}
 	defer func() { err = errors.Join(err, s.Indexes.Close()) }()
 	s.SQL = o
-	if o.TimeZone == "" && s.listen != "" {
+	if o.TimeZone == "" {
 		s.Zone = door.Zone(o.Lake)
 	}
 	if s.Zone != nil && door.Asks() == nil { // with --login, only the clients have tokens to ask with

@@ -66,7 +66,7 @@ func recorder(o sql.Options, name, owner string) *observed.Recorder {
 // sharedSpark returns a Spark Connect server with the logins, limits and logs of the server for PostgreSQL's clients.
 func sharedSpark(cmd *cobra.Command, door *people.Door, pg *sqlServer) (_ *connect.Server, err error) {
 	s := &connect.Server{
-		SQL: pg.SQL, Log: pg.Log, Audit: pg.Audit, Who: pg.Who, Resolve: pg.Resolve, Sinks: pg.Sinks,
+		SQL: pg.SQL, Log: pg.Log, Audit: pg.Audit, Who: pg.Who, Resolve: pg.Resolve, Sinks: pg.Sinks, Zone: pg.Zone,
 		Cluster: sparkCluster(cmd, pg.SQL, false),
 		Observe: func(user, app string) connect.Observer { return recorder(pg.SQL, app, user) },
 	}

@@ -34,6 +34,9 @@ func (c *call) analyze(m *wire.AnalyzePlanRequest) error {
 		}
 		out.JSONToDDL = &wire.DDL{DDLString: frames.DDL(t.Fields)}
 	default:
+		if err := s.checkZone(); err != nil {
+			return err
+		}
 		if err := s.do(c.Context(), func(r *request) error { return r.analyze(m, out) }); err != nil {
 			return err
 		}

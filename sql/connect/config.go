@@ -116,6 +116,9 @@ func (c *call) configure(m *wire.ConfigRequest) error {
 		_, err = s.setAll(c.Context(), withoutValues(op.Unset))
 	default:
 		out.Pairs, err = s.config.read(op)
+		if slices.ContainsFunc(out.Pairs, func(p *wire.KeyValue) bool { return p.Key == dialect.ZoneKey }) {
+			err = s.checkZone() // the client converts local times with it
+		}
 	}
 	if err != nil {
 		return err

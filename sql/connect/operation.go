@@ -152,6 +152,9 @@ func (c *call) execute(m *wire.ExecutePlanRequest) error {
 	if err != nil {
 		return err
 	}
+	if err := s.checkZone(); err != nil {
+		return err
+	}
 	s.lifetimes.report(m.Tags)
 	o, err := s.operations.start(s, m)
 	if err != nil {

@@ -43,6 +43,7 @@ type Server struct {
 	Who      func(ctx context.Context, token string) (catalog.Person, error)
 	Resolve  func(ctx context.Context, token, name string) (id string, known bool, err error)
 	Sinks    func(ctx context.Context, token string) []catalog.Sink
+	Zone     func(ctx context.Context, token string) (string, error)
 	// MaySubmit fails unless the holder of a token may run code on the cluster; nil: nobody may.
 	MaySubmit func(ctx context.Context, token string) error
 	// Observe, which may be nil, returns the Observer of a session, given its user and the name of its application.

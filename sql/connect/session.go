@@ -26,6 +26,7 @@ type session struct {
 	cancel    context.CancelFunc
 	lastToken atomic.Value
 	presence  presence
+	noZone    error // why it has no default time zone; constant
 
 	// These have locks of their own.
 	config     config
@@ -49,9 +50,10 @@ type session struct {
 }
 
 // newSession does no I/O. DuckDB starts with the first plan.
-func newSession(ctx context.Context, c *call, id string) (_ *session, err error) {
+func newSession(ctx context.Context, c *call, id string, zone *defaultZone) (_ *session, err error) {
 	server, o := c.server, c.server.SQL
 	s := &session{server: server, key: c.key(id), serverID: uuid.NewString(), turn: make(chan struct{}, 1)}
+	o.TimeZone, s.noZone = zone.name, zone.err
 	s.presence.connections, s.locals = map[*connection]func() bool{}, map[[sha256.Size]byte]*frames.Source{}
 	s.operations.byID, s.views = map[string]*operation{}, newViews()
 	s.streamSources, s.warned = streamSources{}, map[string]bool{}

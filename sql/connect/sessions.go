@@ -51,16 +51,20 @@ func (c *call) key(id string) sessionKey { return sessionKey{c.user.Name, c.user
 // session returns the session of a call, and opens it unless the client has observed an earlier one.
 func (c *call) session(id, observed string) (_ *session, err error) {
 	all, conn := &c.server.sessions, connectionOf(c.Context())
+	var zone *defaultZone
+	if observed == "" && all.find(c.key(id)) == nil { // the cluster is asked without the lock
+		zone = c.defaultZone()
+	}
 	all.mu.Lock()
 	defer all.mu.Unlock()
 	s := all.open[c.key(id)]
 	switch {
-	case observed != "" && (s == nil || s.serverID != observed):
+	case observed != "" && (s == nil || s.serverID != observed), s == nil && zone == nil:
 		return nil, errSessionEnded
 	case s == nil && len(all.open) >= c.server.Sessions:
 		return nil, fmt.Errorf("there are %d sessions already: stop one, or raise --connections", len(all.open))
 	case s == nil:
-		if s, err = newSession(all.ctx, c, id); err != nil {
+		if s, err = newSession(all.ctx, c, id, zone); err != nil {
 			return nil, err
 		}
 		all.open[s.key] = s

@@ -20,6 +20,8 @@ from pyspark.sql.connect.session import SparkSession
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get("WEIR_BIN", ROOT / "bin")).resolve()
 PATIENCE = 300
+# The flags of a shared server whose cluster is down, and so cannot tell the time zone of its projects.
+SHARED = ["--spark-listen", "127.0.0.1:0", "--time-zone", "UTC"]
 
 # As weir run does. Without it, foreachBatch runs on the server: see test_notebook.py.
 sys.path.append(str(ROOT / "sql/connect/batches"))

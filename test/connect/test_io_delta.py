@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from harness import Weir, connect, rows
+from harness import SHARED, Weir, connect, rows
 from pyspark.errors import AnalysisException, PySparkException
 from pyspark.sql.connect.session import SparkSession
 
@@ -96,7 +96,7 @@ def test_a_transaction_is_written_once(spark: SparkSession) -> None:
 
 
 def test_a_shared_server_keeps_to_its_lake(weir: Weir) -> None:
-    with weir.serve("--spark-listen", "127.0.0.1:0") as server, connect(server.remote()) as spark:
+    with weir.serve(*SHARED) as server, connect(server.remote()) as spark:
         spark.range(1).write.save("silver/numbers", "delta")
         assert rows(spark.table("silver.numbers")) == [(0,)]
         assert rows(spark.read.load(str(weir.lake / "silver/numbers"), "delta")) == [(0,)]

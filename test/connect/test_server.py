@@ -12,7 +12,7 @@ import grpc
 import pandas as pd
 import pyarrow as pa
 import pytest
-from harness import PATIENCE, Process, Weir, connect, eventually, free_port, rows
+from harness import PATIENCE, SHARED, Process, Weir, connect, eventually, free_port, rows
 from pyspark import errors
 from pyspark.sql import Row
 from pyspark.sql import types as T
@@ -238,7 +238,7 @@ def test_the_action_of_a_killed_client_frees_its_slot(weir: Weir) -> None:
     )
     temp = weir.folder / "temp"
     temp.mkdir()
-    with weir.serve("--spark-listen", "127.0.0.1:0", "--queries", "1", "--threads", "1", "--temp", temp) as server:
+    with weir.serve(*SHARED, "--queries", "1", "--threads", "1", "--temp", temp) as server:
         with Process(sys.executable, script, server.remote(), cwd=weir.folder, env=weir.env):
             eventually("the file for its result", lambda: list(temp.rglob("*.parquet")))
         with connect(server.remote()) as other:

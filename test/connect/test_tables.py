@@ -4,7 +4,7 @@
 from typing import Any
 
 import pytest
-from harness import Weir, connect, rows
+from harness import SHARED, Weir, connect, rows
 from pyspark import errors
 from pyspark.sql import functions as F
 
@@ -68,7 +68,7 @@ def test_a_relative_location_of_files_is_in_the_database(spark: Any, weir: Weir)
         assert spark.read.parquet(str(weir.lake / folder)).count() == 1
 
 
-@pytest.mark.parametrize("flags", [["--spark-private", "--dialect", "spark"], ["--spark-listen", "127.0.0.1:0"]])
+@pytest.mark.parametrize("flags", [["--spark-private", "--dialect", "spark"], SHARED])
 def test_drop_keeps_external_tables_in_the_lake(weir: Weir, flags: list[str]) -> None:
     gold, kept = weir.lake / "gold", ["earlier", "located", "marked", "saved"]
     one = "AS SELECT 0::BIGINT AS id"
@@ -126,7 +126,7 @@ def test_mistakes_are_analysis_exceptions(spark: Any) -> None:
 
 
 def test_a_shared_server_gives_no_folder_a_second_name(weir: Weir) -> None:
-    with weir.serve("--spark-listen", "127.0.0.1:0") as server, connect(server.remote()) as spark:
+    with weir.serve(*SHARED) as server, connect(server.remote()) as spark:
         spark.range(2).write.format("delta").save("gold/t")
         spark.sql("CREATE TABLE gold.t USING DELTA LOCATION 'gold/t'")
         assert spark.sql("SELECT * FROM gold.t JOIN delta.`gold/t` p USING (id)").count() == 2
