@@ -13,6 +13,33 @@ import (
 	"github.com/weirstream/weir/catalog/hive"
 )
 
+// With a login, a database without grants is hidden from a client without a token, and from an analyst.
+func TestOpenDatabasesNeedALogin(t *testing.T) {
+	names, address := start(t, func(_ context.Context, token string) (catalog.Person, error) {
+		return catalog.Person{Name: token, Analyst: token == "weir_analyst"}, nil
+	})
+	for _, e := range []catalog.Entry{{Database: "open"}, {Database: "open", Name: "t", Location: "/elsewhere/t"}} {
+		if err := names.Create(t.Context(), e); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for token, want := range map[string]string{"": "who you are", "weir_analyst": "role analyst", "weir_operator": ""} {
+		socket := thrift.NewTSocketConf(address, nil)
+		c := open(t, names, socket, thrift.NewTBufferedTransport(socket, 4096))
+		c.call("set_ugi", Struct{1: "me", 2: hive.StringList([]string{token})})
+		for name, args := range map[string]Struct{"get_database": {1: "open"}, "get_table": {1: "open", 2: "t"}} {
+			answer := c.call(name, args)
+			refusal := answer.Child(calls[name].other).Str(1)
+			if !strings.Contains(refusal, want) || (answer.Child(0) != nil) != (want == "") {
+				t.Errorf("%q: %s answers %v", token, name, answer)
+			}
+		}
+		if got := c.call("get_all_tables", Struct{1: "open"}).Strings(0); (len(got) == 1) != (want == "") {
+			t.Errorf("%q sees the tables %v", token, got)
+		}
+	}
+}
+
 // Clients say a token by SASL or, where they cannot, as a group of their user. Each has the rights
 // that it gives, and nobody has any without.
 func TestLogin(t *testing.T) {

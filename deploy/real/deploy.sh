@@ -65,3 +65,4 @@ echo "compose: $("$bin/docker-compose" -f "$root/deploy/compose.yaml" config --s
 "$("$root/deploy/real/py.sh" postgres)" "$root/deploy/real/deploy_services.py" "$weir" "$bin/docker-compose"
 
 python3 "$root/deploy/monitoring/check.py" "$weir" "$bin/prometheus" "$pack"
+python3 "$root/deploy/monitoring/check_alerts.py" "$bin/prometheus"

@@ -112,6 +112,18 @@ SELECT /*+ BROADCAST(t) */ a FROM t`, streaming.Options{Connectors: builtin.Conn
 	}
 }
 
+// A parameter that refers to a secret does so also within a longer option.
+func TestAParametersSecretInALongerOption(t *testing.T) {
+	job, err := streaming.Compile("job.sql", `CREATE TABLE t (a INT) WITH ('connector' = 'kafka', 'topic' = 't',
+  'properties.sasl.password' = 'v1:${key}'); SELECT a FROM t`,
+		streaming.Options{Connectors: builtin.Connectors(), Params: map[string]string{"key": "secret:kafka"}})
+	rig.Check(t, err)
+	got := opsOf[plan.Scan](job.Plan)[0].Source.Options["properties.sasl.password"]
+	if !reflect.DeepEqual(got, []string{"v1:${secret:kafka}"}) {
+		t.Errorf("the password is %q", got)
+	}
+}
+
 // Every source and sink can be declared with the options that its Spec requires.
 func TestEveryConnector(t *testing.T) {
 	examples := map[string]string{"url": "http://localhost/x", "address": "localhost:5140", "command": "date -u", "every": "1 min", "path": "/x", "body": "a"}
