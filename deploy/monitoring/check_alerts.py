@@ -1,6 +1,6 @@
 """Lets a Prometheus scrape the metrics of jobs in trouble, and fails unless exactly the right alerts are raised.
 
-    check_alerts.py PROMETHEUS
+check_alerts.py PROMETHEUS
 """
 
 import json
@@ -61,7 +61,9 @@ def main(prometheus: str) -> int:
         config = {
             "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
             "rule_files": [str(Path(__file__).resolve().with_name("rules.yml"))],
-            "scrape_configs": [{"job_name": "weir", "static_configs": [{"targets": [f"127.0.0.1:{weir.server_port}"]}]}],
+            "scrape_configs": [
+                {"job_name": "weir", "static_configs": [{"targets": [f"127.0.0.1:{weir.server_port}"]}]}
+            ],
         }
         Path(tmp, "prometheus.yml").write_text(json.dumps(config))
         command = [prometheus, "--log.level=error", f"--web.listen-address=127.0.0.1:{port}"]
