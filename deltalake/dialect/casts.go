@@ -88,7 +88,7 @@ func (b *binder) castInUTC(v value, t *column.Type, try bool) value {
 		return made(expr.TryCastTo(v.e, t), t, []value{v})
 	}
 	switch from := v.t; {
-	case from.IsVariant() != t.IsVariant() && !from.IsVoid() && fitsVariant(from) && fitsVariant(t):
+	case from.IsVariant() != t.IsVariant() && !from.IsVoid() && !b.plainVariants && fitsVariant(from) && fitsVariant(t):
 		return b.variantCast(v, t, try)
 	case from.Equal(t), from.IsVoid(), from.IsVariant(), t.IsVariant():
 		return plain(v)

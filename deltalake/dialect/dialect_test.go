@@ -175,3 +175,30 @@ func BenchmarkNexmark(b *testing.B) {
 		})
 	}
 }
+
+// A script for Flink takes JSON's null for NULL, unless it asks for that value.
+func TestNullInAVariant(t *testing.T) {
+	const member = `variant_get(parse_json('{"a": null}'), '$.a')`
+	in := loadTable(t)
+	for _, d := range []Dialect{Spark, Flink, Either, FlowQuery} {
+		for text, want := range map[string]bool{
+			member + " IS NULL": d != Spark, "try_parse_json('null') IS NULL": d != Spark,
+			"CAST(coalesce(" + member + ", parse_json('1')) AS INT) IS NULL": d == Spark,
+			"is_variant_null(" + member + ")":                                true,
+			"is_variant_null(parse_json('1'))":                               false,
+		} {
+			if _, got, err := in.compute(t, d, text); err != nil || got[0] != want {
+				t.Errorf("in %s, %s is %v: %v", d.Name(), text, got, err)
+			}
+		}
+	}
+}
+
+func TestPatternOfANumberIsNotIgnored(t *testing.T) {
+	for _, d := range []Dialect{Spark, Flink, Either} {
+		_, got, err := loadTable(t).compute(t, d, "to_timestamp(20240131, 'yyyyMMdd') = TIMESTAMP '2024-01-31 00:00:00'")
+		if err != nil || got[0] != true {
+			t.Errorf("in %s: %v, %v", d.Name(), got, err)
+		}
+	}
+}

@@ -11,7 +11,7 @@ type nullRule func(c *call, t *column.Type) nulls
 
 // resultNulls applies the rule of the function. Flink's functions are null in more cases than Spark's.
 func (c *call) resultNulls(given []value, t *column.Type) nulls {
-	if c.f.nulls == nil || c.flinkValues {
+	if c.f.nulls == nil || c.flinkValues || t.IsVariant() && c.plainVariants {
 		return nulls{}
 	}
 	c.args = given

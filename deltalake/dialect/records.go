@@ -169,7 +169,7 @@ func (c *call) withOptions(at int, t *column.Type) []value {
 	if given["timezone"] == "" && !c.InUTC() {
 		add("timezone", c.Zone)
 	}
-	if anyPart(t, (*column.Type).IsVariant) {
+	if !c.plainVariants && anyPart(t, (*column.Type).IsVariant) {
 		add("variants", "exact")
 	}
 	return args

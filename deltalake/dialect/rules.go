@@ -42,12 +42,15 @@ type Rules struct {
 // flinkRules are what a script for Flink needs, whether or not it names its dialect.
 type flinkRules struct {
 	plainCasts       bool // casts and time literals are those of package expr, wherever it has them
+	plainVariants    bool // so are the casts of variants, and JSON's null in a variant is NULL
 	exactComparisons bool // decimals are compared exactly beyond 38 digits
-	lenientChecks    bool // a call is not refused only because Spark refuses it
+	lenientChecks    bool // a call is not refused only because Spark refuses it, such as round with digits from a column
 	emptyMatches     bool // regexp_substr returns an empty match
-	numbersAreEpochs bool // to_timestamp ignores the pattern for a number, and to_timestamp_ltz keeps milliseconds
+	epochMillis      bool // to_timestamp_ltz of a number keeps only milliseconds
 	zonedLocalTime   bool // localtimestamp is a TIMESTAMP
-	entryAggregates  bool // first, min_by and array_agg aggregate structs of keys and values, which can hold a null
+	// entryAggregates says that first, min_by and array_agg aggregate structs of keys and values. Those can hold a null,
+	// and savepoints have them.
+	entryAggregates bool
 
 	OuterBeforeAlias bool // a column of an outer query hides an alias of the SELECT list
 	TotalOfNoRows    bool // ROLLUP, CUBE and GROUPING SETS have a grand total even without rows
@@ -59,9 +62,9 @@ type flinkRules struct {
 }
 
 var likeFlink = flinkRules{
-	plainCasts: true, exactComparisons: true, lenientChecks: true, emptyMatches: true, numbersAreEpochs: true,
-	zonedLocalTime: true, entryAggregates: true, OuterBeforeAlias: true, TotalOfNoRows: true, BigintRanks: true,
-	ZonelessRecords: true, PlainDebezium: true,
+	plainCasts: true, plainVariants: true, exactComparisons: true, lenientChecks: true, emptyMatches: true,
+	epochMillis: true, zonedLocalTime: true, entryAggregates: true, OuterBeforeAlias: true, TotalOfNoRows: true,
+	BigintRanks: true, ZonelessRecords: true, PlainDebezium: true,
 }
 
 var dialects = [...]Rules{

@@ -252,7 +252,7 @@ func (c *call) readTime() value {
 		}
 		return apply("truncate_time", t, apply("flink_to_timestamp", timestamp, c.args...),
 			integerLiteral(1000)).withDigits(3)
-	case len(c.args) == 2 && (isText(v.t) || isNumber(v.t) && !(toTimestamp && c.numbersAreEpochs)):
+	case len(c.args) == 2 && (isText(v.t) || isNumber(v.t)):
 		return c.parseTime("to_timestamp", timestamp)
 	case isNumber(v.t) && toTimestamp:
 		return c.to(v, timestamp)
@@ -301,12 +301,10 @@ func (c *call) timeOrText(v value) value {
 }
 
 func (c *call) toTimestampNTZ() value {
-	switch {
-	case c.numbersAreEpochs:
-	case isNumber(c.args[0].t) && len(c.args) == 1 && c.warn != nil && c.Settings == Settings{} &&
-		c.to(c.to(c.args[0], text), timestampNTZ).mayBeNull():
+	if isNumber(c.args[0].t) && len(c.args) == 1 && (c.warn != nil || c.lenientChecks) && c.Settings == (Settings{}) &&
+		c.to(c.to(c.args[0], text), timestampNTZ).mayBeNull() {
 		c.sparkRefuses(c.x, "to_timestamp_ntz reads a number as a text, and not as seconds: use timestamp_seconds")
-	default:
+	} else {
 		c.args[0] = c.timeOrText(c.args[0])
 	}
 	v := c.args[0]
@@ -335,7 +333,7 @@ func (c *call) triedTime() value {
 
 func (c *call) toTimestampLTZ() value {
 	v := c.args[0]
-	if !isNumber(v.t) || !c.numbersAreEpochs && len(c.args) == 1 {
+	if !isNumber(v.t) || !c.epochMillis && len(c.args) == 1 {
 		return c.readTime()
 	}
 	digits := "0"

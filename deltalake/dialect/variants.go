@@ -7,13 +7,14 @@ import (
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/expr"
+	"github.com/weirstream/weir/internal/syntax"
 )
 
 func variantFunctions() []*function {
 	return []*function{{
 		names: "parse_json", args: "json text", returns: variant, nulls: nullIfAny,
 		doc: "Parses JSON into a variant.", example: `parse_json('{"a": [1]}')`,
-		bind: func(c *call) value { return apply("exact_"+c.name, variant, c.args...) },
+		bind: func(c *call) value { return apply(c.variantKernel(c.name), variant, c.args...) },
 		kernel: ofScalars("s", variant, func(a []column.Scalar) (column.Scalar, error) {
 			v, err := parseVariant(a[0].Str)
 			if err != nil {
@@ -26,7 +27,12 @@ func variantFunctions() []*function {
 	}, {
 		names: "try_parse_json", args: "json text", returns: variant,
 		doc: "Is parse_json, but null where that fails.", example: "try_parse_json('{')",
-		bind:   func(c *call) value { return apply(c.name, variant, c.args...) },
+		bind: func(c *call) value {
+			if c.plainVariants {
+				return c.tried()
+			}
+			return apply(c.name, variant, c.args...)
+		},
 		kernel: parseVariantKernel(true),
 	}, {
 		names: "variant_get", args: "variant any, path path, [type string]", result: "variant or that type",
@@ -59,6 +65,7 @@ func variantFunctions() []*function {
 	}, {
 		names: "is_variant_null", args: "v variant", returns: boolean, nulls: neverNull,
 		doc: "Tests whether a variant is JSON's null.", example: "is_variant_null(parse_json('null'))",
+		bind: (*call).isVariantNull,
 		kernel: ofVariants("o", func(out *column.Vector, a []cell) error {
 			return putScalar(out, column.BoolOf(!a[0].null() && bytes.HasPrefix(a[0].variant().Value, []byte{0})))
 		}),
@@ -85,12 +92,30 @@ func ofVariants(takes string, row func(out *column.Vector, a []cell) error) kern
 	return ofCells(takes, row).changed(func(f *expr.Function) { f.ExactVariants = true })
 }
 
+func (b *binder) variantKernel(name string) string {
+	if b.plainVariants {
+		return name
+	}
+	return "exact_" + name
+}
+
 // exactVariant keeps JSON's null in a column of variants, which the evaluator otherwise reads as NULL.
 func (b *binder) exactVariant(v value) value {
-	if b.records != nil || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
+	if b.plainVariants || b.records != nil || !v.t.IsVariant() || v.e.Op != "col" || v.e.Maybe {
 		return v
 	}
 	return apply("exact_variant", variant, v)
+}
+
+// isVariantNull sees JSON's null in every dialect, or it could never be true.
+func (c *call) isVariantNull() value {
+	v := c.args[0]
+	if x, ok := v.at.(syntax.Expr); ok && c.plainVariants {
+		exact, rules := *c.binder, *c.Rules
+		rules.plainVariants, exact.Rules = false, &rules
+		v = cast(exact.bind(x), v.t)
+	}
+	return apply(c.name, boolean, v)
 }
 
 // variantCast is Spark's cast from or to a variant.
@@ -147,7 +172,7 @@ func (c *call) variantGet() value {
 	case !t.IsVariant() && !t.IsVoid():
 		c.fail(c.args[0].at, TypeMismatch, "%s needs a VARIANT, not a value of type %s: use parse_json", c.name, typeName(t))
 	}
-	v := apply("exact_variant_get", variant, cast(c.args[0], variant), c.args[1])
+	v := apply(c.variantKernel("variant_get"), variant, cast(c.args[0], variant), c.args[1])
 	if len(c.args) == 2 {
 		return v
 	}

@@ -86,7 +86,7 @@ sink: {delta: {table: a.b, key: [n]}}`))
 
 // Without a dialect, a result of Spark's that would go unnoticed is refused, and the replacement is accepted.
 func TestSurprisesNeedADialect(t *testing.T) {
-	const fields = `{a: "array<int>", s: "struct<u: int, v: int>", x: double, d: "decimal(38,10)"}`
+	const fields = `{a: "array<int>", s: "struct<u: int, v: int>", t: string, x: double, d: "decimal(38,10)"}`
 	parse := func(head, value string) error {
 		_, err := flow.Parse("f.yaml", fmt.Appendf(nil,
 			"%sflow: f\nsource: {kafka: {topic: a, fields: %s}}\nsteps: [{set: {r: %q}}]\nsink: console", head, fields, value))
@@ -99,6 +99,11 @@ func TestSurprisesNeedADialect(t *testing.T) {
 		{"concat('x', x)", "to_json(x)", "concat('x', cast(x as decimal(18,2)))"},
 		{"cast(s as struct<v: int, u: int>)", "named_struct", "named_struct('v', s.v, 'u', s.u)"},
 		{"cast(s as struct<w: int, v: int>)", "named_struct", "cast(undeclared as struct<w: int, v: int>)"},
+		{"regexp_like(t, '7$')", `\\z`, `regexp_like(t, '7\\z')`},
+		{"t RLIKE concat('(a|b$)', 'c')", `\\z`, `t RLIKE '[$]\\$'`},
+		{"regexp_replace(t, ' +$', '')", `\\z`, "regexp_replace(t, '(?m)( +)$', '$1')"},
+		{"split(t, ',$')", `\\z`, "split(t, ',')"},
+		{"regexp_extract(t, t, 0)", "write a constant", "regexp_extract(t, 'a', 0)"},
 		{"d * d", "fewer digits", "cast(d as decimal(18,10)) * cast(d as decimal(18,10))"},
 	} {
 		if err := parse("", tt.value); !strings.Contains(fmt.Sprint(err), tt.cure) {

@@ -1,11 +1,14 @@
 package flowjob
 
 import (
+	"cmp"
+	resyntax "regexp/syntax"
 	"slices"
 	"strings"
 
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/deltalake/expr"
 	"github.com/weirstream/weir/internal/syntax"
 )
 
@@ -25,7 +28,7 @@ func (c *compiler) checkUnnamedDialect(e *expression, tree syntax.Expr, in *colu
 		return result.Type
 	}
 	syntax.Walk(tree, func(n syntax.Node) bool {
-		why := surpriseOf(n, typeOf)
+		why := cmp.Or(surpriseOf(n, typeOf), c.surpriseOfPattern(patternOf(n), in))
 		if why != "" {
 			c.within(e.at, n.Pos().From, "%s, or add %s: spark to the flow to accept that", why, dialectKey)
 		}
@@ -91,4 +94,48 @@ func lostDigits(op string, left, right, result *column.Type) string {
 		return ""
 	}
 	return "Spark rounds this result to a " + dialect.TypeName(result) + ": cast its operands to decimals with fewer digits"
+}
+
+// patternOf returns the regular expression of an operation, or nil.
+func patternOf(n syntax.Node) syntax.Expr {
+	switch n := n.(type) {
+	case *syntax.Like:
+		if n.Op == "RLIKE" {
+			return n.Pattern
+		}
+	case *syntax.Call:
+		name := callName(n)
+		if len(n.Args) > 1 && (name == "split" || strings.HasPrefix(name, "regexp_") && dialect.InDynamicTrees(name)) {
+			return n.Args[1]
+		}
+	}
+	return nil
+}
+
+// surpriseOfPattern is surpriseOf for a regular expression, which may be nil.
+func (c *compiler) surpriseOfPattern(x syntax.Expr, in *column.Schema) string {
+	const surprise = "in Spark, $ in a regular expression also matches before a final line break"
+	if x == nil {
+		return ""
+	}
+	e, _, err := c.scope().Bind(x, in)
+	if err != nil { // as in typeOf
+		return ""
+	}
+	var pattern column.Scalar
+	program, err := e.Compile(new(column.Schema), expr.ANSI)
+	if err == nil {
+		pattern, err = program.Value()
+	}
+	if err != nil {
+		return surprise + ", and this pattern may have one: write a constant"
+	}
+	if tree, err := resyntax.Parse(pattern.Str, resyntax.Perl); err == nil && hasDollar(tree) {
+		return surprise + `: write \\z for the end of the text`
+	}
+	return ""
+}
+
+func hasDollar(r *resyntax.Regexp) bool {
+	return r.Op == resyntax.OpEndText && r.Flags&resyntax.WasDollar != 0 || slices.ContainsFunc(r.Sub, hasDollar)
 }
