@@ -43,8 +43,8 @@ type Options struct {
 
 	// Lake has the tables whose columns the project does not know.
 	Lake streaming.Lake
-	// Cluster returns the cluster that asks the databases of mirrors for their columns. It may be nil. KeyFile signs the
-	// flows that it is sent for that.
+	// Cluster returns the cluster that has the stored jobs, and asks the databases of mirrors for their columns. It may
+	// be nil. KeyFile signs the flows that it is sent for that.
 	Cluster func(context.Context) (*api.Client, error)
 	KeyFile string
 	// Python returns the command that loads pipelines in Python, with some requirements. It may be nil.
@@ -76,7 +76,8 @@ type loader struct {
 	writers  map[api.Dataset]*writer              // the first of each table
 	mirrors  []string                             // the names with mirrorMark among them
 
-	dbt dbtProject
+	dbt     dbtProject
+	applied *api.Project // the cluster's record, once it was asked for; empty if there is none
 }
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them

@@ -30,6 +30,7 @@ type drafter struct {
 type draft struct {
 	tableFinder
 	saw        map[api.Dataset]tableState
+	from       jobfile.Options
 	definition jobfile.Definition
 	attached   []string // as in Job
 	err        error
@@ -107,7 +108,8 @@ func (r *drafter) compile(j *Job, d *draft) {
 	if r.options.Lake != nil {
 		o.Existing = lockedLake{&r.mu, r.options.Lake}
 	}
-	d.definition, d.err = jobfile.Compile(r.ctx, r.connectors, j.Path, j.text, o.In(r.functions))
+	d.from = o.In(r.functions)
+	d.definition, d.err = jobfile.Compile(r.ctx, r.connectors, j.Path, j.text, d.from)
 }
 
 // A lockedLake is a streaming.FunctionLake that holds a lock while it asks another lake.

@@ -74,6 +74,9 @@ func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*J
 			}
 			return err == nil
 		})
+		if len(missing) == 0 {
+			missing, err = l.keepStored(j, compiled, err)
+		}
 		if len(missing) > 0 {
 			waiting[missing[0]] = append(waiting[missing[0]], j)
 			continue

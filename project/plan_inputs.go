@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/jobmanager/fsm"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/project/lineage"
@@ -36,12 +37,18 @@ func (p *jobPlanner) isOutgrown(j *Job, applied string) bool {
 func (p *tablePlanner) planned(d api.Dataset) api.InputChange {
 	in := api.InputChange{Table: d.Name, Replaced: p.replaced[d]}
 	if t := p.input(d); t != nil { // else nothing new depends on it
-		in.Columns = map[string]string{}
-		for _, f := range t.Schema.Fields {
-			in.Columns[strings.ToLower(f.Name)] = f.Type.String()
-		}
+		in.Columns = columnTypes(t.Schema)
 	}
 	return in
+}
+
+// columnTypes returns the columns of a table as api.InputChange has them.
+func columnTypes(s *column.Schema) map[string]string {
+	types := map[string]string{}
+	for _, f := range s.Fields {
+		types[strings.ToLower(f.Name)] = f.Type.String()
+	}
+	return types
 }
 
 // input returns a table as SQL jobs are compiled with it, or nil.

@@ -37,15 +37,18 @@ func (f *Flow) attached(name string) ([]byte, error) {
 	if content, ok := f.files[name]; ok {
 		return content, nil
 	}
-	path := name
-	if !filepath.IsAbs(name) {
-		path = filepath.Join(filepath.Dir(f.file), name)
-	}
-	content, err := f.readFile(path)
+	content, err := f.readFile(f.pathOf(name))
 	if err == nil {
 		f.attach(name, content)
 	}
 	return content, err
+}
+
+func (f *Flow) pathOf(name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return filepath.Join(filepath.Dir(f.file), name)
 }
 
 func (f *Flow) readFile(path string) ([]byte, error) {
@@ -88,9 +91,25 @@ func (f *Flow) Repeats(stored []byte) bool {
 	}
 	own := maps.Clone(f.files)
 	for _, files := range []map[string][]byte{own, other.files} {
-		maps.DeleteFunc(files, func(name string, _ []byte) bool {
-			return name == defaultsFile || strings.HasPrefix(name, planFilePrefix) && strings.HasSuffix(name, ".json")
-		})
+		maps.DeleteFunc(files, func(name string, _ []byte) bool { return isAddedByWeir(name) })
 	}
 	return maps.Equal(defaults[0], defaults[1]) && maps.EqualFunc(own, other.files, bytes.Equal)
+}
+
+func isAddedByWeir(name string) bool {
+	return name == defaultsFile || strings.HasPrefix(name, planFilePrefix) && strings.HasSuffix(name, ".json")
+}
+
+// IsMadeOf reports whether a stored flow has a text, and the files that lie beside it now. Unlike Repeats, it needs no
+// text that compiles, and does not compare functions and defaults.
+func (f *Flow) IsMadeOf(text []byte, readFile func(path string) ([]byte, error)) bool {
+	for name, stored := range f.files {
+		if isAddedByWeir(name) || name == functionsFile || name == routinesFile {
+			continue
+		}
+		if content, err := readFile(f.pathOf(name)); err != nil || !bytes.Equal(content, stored) {
+			return false
+		}
+	}
+	return bytes.Equal(Written(f.text), text)
 }

@@ -13,6 +13,9 @@ import (
 // routinesFile is the attached file that has the SQL functions of the flow's queries.
 const routinesFile = "weir-sql-functions.json"
 
+// Routines returns the SQL functions that the flow uses.
+func (f *Flow) Routines() udf.Routines { return f.routines }
+
 // findRoutines takes the SQL functions that came with the flow. A flow that was just written gets those that its sql
 // steps call from its project and the lake, and they belong to its text from now on.
 func (f *Flow) findRoutines(o Options) error {

@@ -147,15 +147,19 @@ func (o Options) ForFlow(connectors *spec.Registry) flowjob.Options {
 	}
 }
 
+func (o Options) forSQL(connectors *spec.Registry) sqljob.Options {
+	return sqljob.Options{
+		Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
+		Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
+		Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
+		TimeTravel: o.Language.TimeTravel,
+	}
+}
+
 // Compile is Read for the text of the file.
 func Compile(ctx context.Context, connectors *spec.Registry, path string, text []byte, o Options) (Definition, error) {
 	if RunsSQL(path) {
-		return definition(sqljob.Compile(ctx, path, text, sqljob.Options{
-			Connectors: connectors, Tables: o.Tables, Existing: o.Existing, Params: o.Params, Files: o.Files,
-			Library: o.Functions, Dialect: o.Language.JobDialect(), Session: o.Language.Settings,
-			Peers: o.Peers, DeclaresIndexes: o.DeclaresIndexes,
-			TimeTravel: o.Language.TimeTravel,
-		}))
+		return definition(sqljob.Compile(ctx, path, text, o.forSQL(connectors)))
 	}
 	return definition(flowjob.ParseIn(o.ForFlow(connectors), path, text))
 }
