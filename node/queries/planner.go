@@ -231,6 +231,9 @@ func (q *Planner) PlanUpgrade(
 			return nil, err
 		}
 	}
+	if next, err = next.Resuming(ctx, previous, lake); err != nil {
+		return nil, err
+	}
 	if next, previous, err = q.alignNames(ctx, s, next, previous); err != nil {
 		return nil, err
 	}

@@ -34,7 +34,8 @@ func Restore(own *plan.Plan, g *dataflow.Graph, force bool) (d Decision) {
 				at, readers = try, shared
 			}
 		}
-		if carried, ok := carriedIn(g, o); ok && (readers == nil || carried.remembers(o)) {
+		// With force, an INSERT starts without the state, because the guards that it would be given may not fit.
+		if carried, ok := carriedIn(g, o); ok && (readers == nil && (o.View || !force) || carried.remembers(o)) {
 			at, readers = carried, map[string]string{}
 		}
 		if sink, stored := sinkOfQuery(g, o); sink != nil && !force && !at.stored && otherColumn(stored, o) != "" &&

@@ -13,25 +13,24 @@ import (
 	"github.com/weirstream/weir/sql/plan"
 )
 
-// carriedIn places a view whose state has other names in a graph than its text gives it, as after it has continued or
-// if another release has planned it. The sink must have its query, and each stateful node exactly one operator of its
-// kind over the same kinds of state. The job manager then compares the guards.
+// carriedIn places an output whose state has other names in a graph than its text gives it, as after it has continued
+// or if another release has planned it. Each stateful node must have exactly one operator of its kind that feeds the
+// same sink over the same kinds of state. The job manager then compares the guards.
 func carriedIn(g *dataflow.Graph, o Output) (at placement, ok bool) {
-	op, _ := o.Op.(plan.Materialize)
-	sink, d := sinkOfQuery(g, o)
-	if sink == nil || d.Fingerprint != op.Fingerprint && otherColumn(d, o) != "" {
+	sink, op := storedOutput(g, o)
+	if sink == nil {
 		return at, false
 	}
-	op.Fingerprint = d.Fingerprint
-	op.Continued, op.FormerKey = (*plan.Continuation)(d.Continued), d.FormerKey
+	d, _ := DeclarationOf(sink)
 	kinds, orders := map[dataflow.OperatorID]string{}, joinOrdersOf(sink)
 	for name := range g.Upstream(sink.Name) {
 		if strings.HasPrefix(string(name), optimize.OrderedPrefix+"join_") && orders != nil {
 			continue
 		}
-		if _, scans := d.Sources[string(name)]; scans {
+		was := g.Operator(name)
+		if _, scans := d.Sources[string(name)]; scans || !o.View && was.Kind == dataflow.KindSource && isScanOf(o, name) {
 			kinds[name] = optimize.BaseName(string(name))
-		} else if was := g.Operator(name); !strings.Contains(string(name), " ") && name != sink.Name &&
+		} else if !strings.Contains(string(name), " ") && name != sink.Name &&
 			(len(was.States) > 0 || was.Kind == dataflow.KindSource) {
 			kinds[name], _, _ = strings.Cut(string(name), "_")
 		}
@@ -62,6 +61,43 @@ func carriedIn(g *dataflow.Graph, o Output) (at placement, ok bool) {
 		}
 	}
 	return placement{name: string(sink.Name), op: op, pos: o.Pos, input: input, stored: true}, true
+}
+
+// storedOutput returns the sink whose state an output may take over, or nil, and the operator that it then has. That of
+// a view must have its query. A graph does not have the query of an INSERT, which goes on with the state that fits, as
+// it does after an edit.
+func storedOutput(g *dataflow.Graph, o Output) (*dataflow.Operator, plan.Op) {
+	op, isView := o.Op.(plan.Materialize)
+	if !isView {
+		return onlySinkOf(g, o), o.Op
+	}
+	sink, d := sinkOfQuery(g, o)
+	if sink == nil || d.Fingerprint != op.Fingerprint && otherColumn(d, o) != "" {
+		return nil, nil
+	}
+	op.Fingerprint = d.Fingerprint
+	op.Continued, op.FormerKey = (*plan.Continuation)(d.Continued), d.FormerKey
+	return sink, op
+}
+
+// onlySinkOf returns the sink of an INSERT, or nil unless a graph has exactly one. It has two while the query changes.
+func onlySinkOf(g *dataflow.Graph, o Output) (sink *dataflow.Operator) {
+	for i, op := range g.Operators {
+		if op.Kind == dataflow.KindSink && op.Name == dataflow.OperatorID(inGeneration(o.Name, optimize.GenerationOf(string(op.Name)))) {
+			if sink != nil {
+				return nil
+			}
+			sink = &g.Operators[i]
+		}
+	}
+	return sink
+}
+
+// isScanOf reports whether an output reads a table under the name of a source, in whichever generation.
+func isScanOf(o Output, source dataflow.OperatorID) bool {
+	return slices.ContainsFunc(Only(new(plan.Plan), o.Node).Nodes, func(n *plan.Node) bool {
+		return IsScan(n) && optimize.BaseName(n.Name) == optimize.BaseName(string(source))
+	})
 }
 
 // sinkOfQuery returns the operator of a graph that writes a view with the same query, or nil.
@@ -111,6 +147,6 @@ func kindsOfState(top *plan.Node, orders JoinOrders) string {
 
 // remembers reports whether the sink of a view knows more than its text says.
 func (p placement) remembers(o Output) bool {
-	op := p.op.(plan.Materialize)
-	return op.Continued != nil || op.FormerKey != nil || op.Fingerprint != o.Op.(plan.Materialize).Fingerprint
+	op, isView := p.op.(plan.Materialize)
+	return isView && (op.Continued != nil || op.FormerKey != nil || op.Fingerprint != o.Op.(plan.Materialize).Fingerprint)
 }

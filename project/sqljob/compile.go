@@ -135,16 +135,31 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
+	return j.compileAgain(ctx, migrate.SQLText(j.SQL), all, lake)
+}
+
+// Resuming returns the job of a PySpark stream with the sources that the state of a previous one needs. It is j if it
+// has them, or is another kind of job.
+func (j *Job) Resuming(ctx context.Context, previous *Job, lake Lake) (*Job, error) {
+	text := migrate.StreamScript(j.SQL, previous.SQL)
+	if !j.MicroBatches || text == j.SQL {
+		return j, nil
+	}
+	return j.compileAgain(ctx, text, j.Params, lake)
+}
+
+// compileAgain plans a text with the functions and the language of the job.
+func (j *Job) compileAgain(ctx context.Context, text string, params map[string]string, lake Lake) (*Job, error) {
 	routines, err := udf.ParseRoutines(j.Routines)
 	if err != nil {
 		return nil, err
 	}
 	o := Options{
-		Connectors: j.connectors, Lake: lake, Params: all, Library: j.Used.Library().WithRoutines(routines),
+		Connectors: j.connectors, Lake: lake, Params: params, Library: j.Used.Library().WithRoutines(routines),
 		Dialect: j.Dialect, Session: dialect.Settings{NonANSI: j.NonANSI, Zone: j.Zone},
 		Files: SampleFiles(ctx, j.connectors, "."), TimeTravel: j.TimeTravel, stored: true,
 	}
-	return Compile(ctx, j.File, []byte(migrate.SQLText(j.SQL)), o)
+	return Compile(ctx, j.File, []byte(text), o)
 }
 
 // A Kind says what an SQL file is for.

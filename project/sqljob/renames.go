@@ -129,8 +129,8 @@ func (j *Job) Following(previous *Job) (*Job, error) {
 				h.Aliases[n.Name], op.Datasets, changed = name, datasets, true
 				n.Name, n.Step, n.Op = name, name, op
 			}
-			// A scan with the option changes is compiled without Follow, from which the names of all state derive.
-			if op.Follow == 0 && change.Skips(op) && followsAppends(previous.plan, name, op) {
+			// A scan with the option changes or a limit is compiled without Follow, from which the names of state derive.
+			if op.Follow == 0 && (change.Skips(op) || hasLimit(op)) && followsAppends(previous.plan, name, op) {
 				op.Follow, changed = plan.FollowAppends, true
 				n.Op = op
 			}
@@ -151,6 +151,12 @@ func (j *Job) Following(previous *Job) (*Job, error) {
 		return nil, err
 	}
 	return store(j.connectors, h, p)
+}
+
+// hasLimit reports whether a scan reads only appends, and so many at a time.
+func hasLimit(op plan.Scan) bool {
+	options := op.Source.Options
+	return options["changes"] == nil && (options["max_files"] != nil || options["max_bytes"] != nil)
 }
 
 // followsAppends reports whether a plan reads the appends of the table of a scan, version by version and under a name.

@@ -2,6 +2,7 @@ package sqljob
 
 import (
 	"bytes"
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,6 +10,7 @@ import (
 
 	"github.com/weirstream/weir/connectors/builtin/registry"
 	"github.com/weirstream/weir/deltalake/dialect"
+	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/sql/streaming"
 )
 
@@ -119,5 +121,71 @@ func TestLanguageIsStored(t *testing.T) {
 	defined, err := streaming.Compile("definition", other.Compiled.Views[0].Definition, o)
 	if err != nil || defined.Dialect != dialect.Spark || defined.Session != session {
 		t.Errorf("the definition has lost the job's language (%v):\n%s", err, other.Compiled.Views[0].Definition)
+	}
+}
+
+// An INSERT finds its state in a checkpoint without a pack if each of its nodes has one operator with the same guard.
+func TestInsertFindsItsStateUnderOtherNames(t *testing.T) {
+	const sink = "CREATE TABLE sums (id BIGINT, total BIGINT, PRIMARY KEY (id) NOT ENFORCED) " +
+		"WITH ('connector' = 'delta', 'table' = 'sums'); INSERT INTO sums "
+	const some = "(SELECT * FROM orders WHERE CAST(CAST(id AS STRING) AS DOUBLE) > 0)"
+	const summed = "SELECT id, sum(amount) FROM " + some + " GROUP BY id"
+	const joined = "SELECT id, sum(amount) FROM " + some + " JOIN users ON uid = user_id GROUP BY id"
+	const twins = summed + " UNION ALL SELECT uid, max(amount) FROM " + some + " GROUP BY uid"
+	stateOf := func(j *Job) (all []string) {
+		for _, op := range describedGraph(t, j).Operators {
+			if len(op.States) > 0 || op.Connector != nil {
+				all = append(all, fmt.Sprint(op.Name, ": ", op.Bounds))
+			}
+		}
+		return slices.Sorted(slices.Values(all))
+	}
+	for _, tt := range []struct {
+		stored, text  string
+		refused, fits bool
+	}{
+		{stored: summed, text: summed, fits: true},
+		{stored: joined, text: joined, fits: true},
+		{stored: summed, text: strings.Replace(summed, "sum(", "max(", 1)}, // which the job manager refuses
+		{stored: summed, text: joined, refused: true},
+		{stored: twins, text: twins, refused: true},
+	} {
+		previous, next := compile(t, tables+sink+tt.stored), compileSpark(t, sink+tt.text, Options{})
+		if slices.Equal(stateOf(previous), stateOf(next)) {
+			t.Fatalf("both plans of %s have the same names", tt.text)
+		}
+		restored, err := next.Restoring(new(describedGraph(t, previous)), false)
+		if (err != nil) != tt.refused {
+			t.Errorf("%s: got %v", tt.text, err)
+		} else if err == nil && slices.Equal(stateOf(restored), stateOf(previous)) != tt.fits {
+			t.Errorf("%s restores %q of %q", tt.text, stateOf(restored), stateOf(previous))
+		}
+	}
+}
+
+// A stream of PySpark keeps its position and its state although its script has another source by now.
+func TestStreamResumesWithAnotherScript(t *testing.T) {
+	const delta = "CREATE TABLE t (value BIGINT, timestamp TIMESTAMP) WITH ('connector' = 'delta', 'table' = 't'%s);" +
+		"CREATE VIEW s AS SELECT * FROM STREAM t;"
+	const rate = "CREATE TABLE t (value BIGINT) WITH ('connector' = 'datagen'); CREATE VIEW s AS " +
+		"WITH records AS (SELECT * FROM STREAM t) SELECT %s AS `timestamp`, value FROM records;"
+	const query = "CREATE MATERIALIZED VIEW v AS SELECT value, max(timestamp) AS last FROM s GROUP BY value"
+	for _, tt := range []struct{ source, stored, now string }{
+		{delta, "", ", 'max_bytes' = '10'"},
+		{rate, "current_timestamp()", "timestamp_micros(unix_micros(proctime()))"},
+	} {
+		stream := func(part string) *Job {
+			return compile(t, inOutputMode("complete", "SET 'sql.time-filters' = 'arrival';"+fmt.Sprintf(tt.source, part)+query))
+		}
+		previous, must := stream(tt.stored), mustIn(t)
+		lake := func(context.Context) (string, error) { return t.TempDir(), nil }
+		for range 2 {
+			next := must(must(stream(tt.now).Resuming(t.Context(), previous, lake)).Following(previous))
+			u, err := next.After(previous, false)
+			if err != nil || slices.ContainsFunc(u.Fates, func(f change.Fate) bool { return f.Fate != change.Reused }) {
+				t.Fatalf("with %s: %v, %v", tt.now, u.Fates, err)
+			}
+			previous = u.Job
+		}
 	}
 }

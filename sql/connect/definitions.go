@@ -170,22 +170,14 @@ func (r *request) environmentOf(relation *wire.Relation) environment {
 	if !ok {
 		return now
 	}
-	then := r.history.periods[at].environment
-	if !r.asReleased {
-		return then
-	}
-	if then.settings != now.settings || then.database != now.database {
-		r.warnOnce("on a checkpoint location of an earlier release of Weir, a stream has the time zone, the ANSI mode " +
-			"and the database of its start: set them before you define it")
-	}
-	return now
+	return r.history.periods[at].environment
 }
 
 // Definition implements frames.Definer.
 func (r *request) Definition(relation *wire.Relation) frames.Definition {
 	then, now := r.environmentOf(relation), r.environment()
 	d := frames.Definition{Settings: then.settings}
-	if relation.Common != nil && relation.Common.PlanID != nil && !r.asReleased {
+	if relation.Common != nil && relation.Common.PlanID != nil {
 		d.Seed = fmt.Sprint(r.serverID, " ", *relation.Common.PlanID)
 	}
 	if then.equal(now) {

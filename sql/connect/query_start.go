@@ -122,7 +122,6 @@ func (q *streamingQuery) plan(r *request, m wire.WriteStream) (o lifecycle.Optio
 		return o, err
 	}
 	delete(m.Options, scriptOption)
-	r.asReleased = o.Location.Planning == 0
 	q.job, err = r.planStream(&m, streamOptions{
 		name: o.Location.Pipeline, staging: staging, properties: stagingProperties,
 		sinkOptions: map[string]string{"add_columns": "true"},

@@ -21,9 +21,6 @@ type request struct {
 	resolver *resolve.Options   // nil after a statement
 	loaded   []*wire.DataSource // by its plans
 
-	// asReleased says that it plans a stream on a checkpoint location of 5b1f82e5, which needs that release's job.
-	asReleased bool
-
 	namedByPath []string // the keys of the names that tableAt has returned for folders of the lake
 }
 

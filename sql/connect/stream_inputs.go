@@ -143,25 +143,18 @@ func (p *streamPlanner) declareStream(name string, item syntax.Table) (syntax.No
 		p.declared[name] = table + "_rows"
 		p.job.sources = append(p.job.sources, s.description)
 		p.writef("CREATE TABLE %s (%s) WITH (%s)", table, s.columns, p.withLimits(s))
-		query := s.query
-		if query == rateQuery && p.asReleased {
-			query = strings.Replace(query, rowTime, "current_timestamp()", 1)
-		}
-		p.writef("CREATE VIEW %s AS WITH records AS (SELECT * FROM STREAM %s) %s", p.declared[name], table, query)
+		p.writef("CREATE VIEW %s AS WITH records AS (SELECT * FROM STREAM %s) %s", p.declared[name], table, s.query)
 	}
 	return &syntax.TableName{Name: syntax.NewName(p.declared[name]), Alias: inputAlias(item, nil)}, nil
 }
 
-// withLimits returns the options of a source with its limits per trigger. A Delta source with a limit is planned as
-// another input than one without, so whether there is one must not change for a checkpoint location.
+// withLimits returns the options of a source with its limits per trigger. A Delta source that began with a limit cannot
+// go on without one, so the trigger once gets one that is never reached.
 func (p *streamPlanner) withLimits(s *streamSource) jobOptions {
 	options := maps.Clone(s.options)
 	for _, name := range slices.Sorted(maps.Keys(s.limits)) {
 		switch limit := s.limits[name]; {
 		case limit == "":
-		case name == "max_bytes" && options["connector"] == "delta" && p.asReleased:
-			p.warnOnce("the option maxBytesPerTrigger has no effect on a checkpoint location of an earlier release of " +
-				"Weir: start a new location to apply it to a Delta table")
 		case p.once: // As in Spark, that trigger ignores limits.
 			options[name] = fmt.Sprint(int64(1) << 62)
 		default:

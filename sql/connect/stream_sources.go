@@ -133,6 +133,7 @@ func fixedFields(ddl string) []column.Field {
 // it an ordinary timestamp, by which no window closes.
 const rowTime = "timestamp_micros(unix_micros(proctime()))"
 
+// rateQuery is also in package migrate, which looks for it in a script.
 const rateQuery = "SELECT " + rowTime + " AS `timestamp`, value FROM records"
 
 func rateStream(o ioOptions) (*streamSource, error) {

@@ -1,9 +1,6 @@
 # mypy: allow-untyped-decorators
 """The effects of options, and the size and the time of a stream's batches. sql/connect/options lists all options."""
 
-import contextlib
-import io
-import json
 import os
 import time
 import uuid
@@ -154,18 +151,11 @@ def test_a_stream_keeps_its_definition(streaming: Any, tmp_path: Path) -> None:
     assert batches(early.withColumn("c", hour)) == [[(0, 9, 9, 0)]]
 
 
-def test_a_released_location_keeps_the_sources_of_its_job(streaming: Any, tmp_path: Path) -> None:
-    """The names of state derive from expressions, so a location of 5b1f82e5 needs those of that release."""
-    location, identity = tmp_path / "c", str(uuid.uuid4())
-    (location / "_weir").mkdir(parents=True)
-    stored = {"version": 1, "id": identity, "pipeline": "c-" + identity[:8], "location": str(location)}
-    (location / "_weir/stream.json").write_text(json.dumps(stored))
-    streaming.range(1).write.save(str(tmp_path / "t"), "delta")
-    table = streaming.readStream.option("maxBytesPerTrigger", 1).load(str(tmp_path / "t"), "delta")
-    writer = streaming.readStream.format("rate").load().select("value").union(table).writeStream.format("noop")
-    query = writer.option("checkpointLocation", str(location)).start()
-    with contextlib.redirect_stdout(io.StringIO()) as job:
-        query.explain()
-    query.stop()
-    assert "SELECT current_timestamp() AS `timestamp`, value FROM records" in job.getvalue()
-    assert "max_bytes" not in job.getvalue()
+def test_a_delta_table_gets_a_limit_later(streaming: Any, tmp_path: Path) -> None:
+    table, location = str(tmp_path / "t"), str(tmp_path / "c")
+    streaming.range(1).write.save(table, "delta")
+    assert batches(streaming.readStream.load(table, "delta"), location=location) == [[(0,)]]
+    for number in 1, 2:
+        streaming.range(number, number + 1).write.format("delta").mode("append").save(table)
+    limited = streaming.readStream.option("maxBytesPerTrigger", "10b").load(table, "delta")
+    assert batches(limited, location=location) == [[(1,)], [(2,)]]

@@ -17,7 +17,6 @@ import (
 
 const (
 	locationVersion = 1
-	planningVersion = 1
 	identityFile    = "_weir/stream.json"
 
 	// Spark reads its query's id from this file. It fails on this one, where it would otherwise start from scratch.
@@ -45,9 +44,6 @@ type identity struct {
 	Pipeline string `json:"pipeline"`
 	Path     string `json:"location"`
 	User     string `json:"user,omitempty"`
-	// Planning is the version of the rules by which a DataFrame becomes the job, on which the names of its state depend.
-	// It is 0 in the locations of 5b1f82e5.
-	Planning int `json:"planning,omitempty"`
 }
 
 // A Location is the checkpointLocation of one run of a query.
@@ -74,7 +70,7 @@ func OpenLocation(ctx context.Context, store deltalake.Store, at, name, user str
 	case errors.Is(err, deltalake.ErrNotFound):
 		id, name := uuid.NewString(), unfitForName.ReplaceAllString(strings.ToLower(name), "-")
 		pipeline := strings.TrimLeft(fmt.Sprintf("%.40s-%.8s", name, id), "-")
-		l.identity, l.isNew = identity{locationVersion, id, pipeline, at, user, planningVersion}, true
+		l.identity, l.isNew = identity{locationVersion, id, pipeline, at, user}, true
 	case err != nil:
 		return nil, fmt.Errorf("the checkpoint location %s cannot be read: %w", at, err)
 	case l.Version != locationVersion || uuid.Validate(l.ID) != nil:
