@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/weirstream/weir/api"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/internal/yamlfile"
 	"github.com/weirstream/weir/project/jobfile"
 	"github.com/weirstream/weir/project/sqljob"
@@ -35,7 +36,7 @@ func (l *loader) keepStored(j *Job, d *draft, refusal error) (missing []api.Data
 		return nil, refusal
 	}
 	tables := &tableFinder{loader: l}
-	if job, ok := stored.(*sqljob.Job); ok && !tables.fit(job) || tables.missing != nil {
+	if job, ok := stored.(*sqljob.Job); ok && refused && !tables.fit(job) || tables.missing != nil {
 		return tables.missing, refusal
 	}
 	*j = kept
@@ -53,7 +54,10 @@ func (l *loader) appliedJob(j *Job) (_ api.Resource, ok bool) {
 		l.applied = new(api.Project)
 		if l.options.Cluster != nil { // planning reports a cluster that does not answer
 			if cluster, err := l.options.Cluster(l.ctx); err == nil {
-				*l.applied, _ = cluster.Project(l.ctx, l.Config.Name)
+				_ = cluster.AcrossLeaders(l.ctx, func() (err error) {
+					*l.applied, err = cluster.Project(l.ctx, l.Config.Name)
+					return err
+				})
 			}
 		}
 	}
@@ -72,11 +76,14 @@ func (l *loader) storedJob(name, path string) jobfile.Definition {
 	if err != nil {
 		return nil
 	}
-	running, err := cluster.Job(api.WithCredentials(l.ctx), name)
-	if err != nil {
-		return nil
-	}
-	stored, err := cluster.Flow(l.ctx, string(running.ID))
+	var running api.Job
+	var stored api.FlowText
+	err = cluster.AcrossLeaders(l.ctx, func() (err error) {
+		if running, err = cluster.Job(api.WithCredentials(l.ctx), name); err == nil {
+			stored, err = cluster.Flow(l.ctx, string(running.ID))
+		}
+		return err
+	})
 	if err != nil {
 		return nil
 	}
@@ -87,21 +94,21 @@ func (l *loader) storedJob(name, path string) jobfile.Definition {
 	return d
 }
 
-// fit reports whether a stored job can go on with the tables that it reads, as they will be.
+// fit reports whether the project leaves the tables that a stored job reads as they are. Otherwise that change may be
+// why its file is refused.
 func (f *tableFinder) fit(job *sqljob.Job) bool {
 	for _, r := range job.TableReads() {
 		t, _ := f.Table(r.Table)
 		if t == nil { // the job declares its columns
 			continue
 		}
-		planned := api.InputChange{Columns: columnTypes(t.Schema)}
-		if r.LostColumn(planned, nil) != "" {
+		if r.LostColumn(api.InputChange{Columns: columnTypes(t.Schema)}, nil) != "" {
 			return false
 		}
-		if t.View && !t.AppendOnly {
-			if now, _ := f.options.Lake.Table(r.Table); now != nil && now.AppendOnly {
-				return false
-			}
+		now, _ := f.options.Lake.Table(r.Table)
+		isNew := func(c column.Field) bool { return now.Schema.Index(c.Name) < 0 }
+		if now != nil && (slices.ContainsFunc(t.Schema.Fields, isNew) || t.View && now.AppendOnly && !t.AppendOnly) {
+			return false
 		}
 	}
 	return true
