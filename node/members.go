@@ -29,11 +29,11 @@ import (
 type sharedConfig struct {
 	Checkpoints string            `json:"checkpoints"`
 	Settings    map[string]string `json:"settings"`
-	Mark        string            `json:"mark"` // the marker for older task managers, which do not know markerKeyOf
+	Mark        string            `json:"mark"` // markerKey; a task manager replaces it with the key of its cluster
 	Lease       time.Duration     `json:"lease"`
 }
 
-// markerKey is the object that marks a checkpoint store as used by a distributed cluster.
+// markerKey is the object that marks a checkpoint store as used by any distributed cluster. See isStoreUnused.
 const markerKey = "cluster/mark"
 
 // openMembers prepares the leader for task managers of other processes. mark is the key of this cluster's marker.

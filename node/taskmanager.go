@@ -135,7 +135,7 @@ func RunTaskManager(ctx context.Context, o TaskManagerOptions) error {
 			if err := json.Unmarshal(config, &s); err != nil {
 				return nil, fmt.Errorf("the job manager's configuration: %w", err)
 			}
-			s.Mark = cmp.Or(mark, s.Mark) // an older leader sends no marker with a cluster id
+			s.Mark = mark
 			j, err := o.startSession(ctx, node, s, rows, m, peer.Gateway(api))
 			if err != nil {
 				return nil, err

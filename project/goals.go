@@ -51,16 +51,3 @@ func (p *jobPlanner) resetInterval(s *Step, applied string) {
 		}
 	}
 }
-
-// withoutLookupMarks returns a copy of some outputs in which lookup tables are ordinary inputs.
-func withoutLookupMarks(outputs []api.Output) []api.Output {
-	outputs = slices.Clone(outputs)
-	for i := range outputs {
-		o := &outputs[i]
-		o.Inputs = slices.Clone(o.Inputs)
-		for k := range o.Inputs {
-			o.Inputs[k].Lookup = false
-		}
-	}
-	return outputs
-}

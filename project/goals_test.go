@@ -84,7 +84,7 @@ func TestLookupTablesTakeNoShareOfAGoal(t *testing.T) {
 		{"freshness: 1m", "z.sql", view, 54 * time.Second, true},
 		{"freshness: 1m", "z.yaml", flow, 54 * time.Second, true},
 		{"freshness: 1m", "z.sql", view + " UNION ALL SELECT id FROM ref.ids", 26 * time.Second, false},
-		{"", "z.sql", view, 0, false}, // older clusters refuse the mark
+		{"", "z.sql", view, 0, true},
 	} {
 		const external = "external: {ref.ids: {columns: {id: long, n: long}}}\n"
 		p := mustLoad(t, files{config.FileName: projectFile + external + tt.goal, tt.file: tt.text})

@@ -155,16 +155,3 @@ func (l *identityTracer) findIdentity(text string) (api.Dataset, string, error) 
 	return api.Dataset{}, "", fmt.Errorf("%s is not a column of a dataset of the project: write DATASET.COLUMN, "+
 		"such as topic:orders.user, with a dataset of the project", text)
 }
-
-// withoutCopyMarks returns a copy of some outputs that clusters from before erasures accept.
-func withoutCopyMarks(outputs []api.Output) []api.Output {
-	outputs = slices.Clone(outputs)
-	for i := range outputs {
-		o := &outputs[i]
-		o.Columns = slices.Clone(o.Columns)
-		for k := range o.Columns {
-			o.Columns[k].Copy = false
-		}
-	}
-	return outputs
-}

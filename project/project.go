@@ -190,16 +190,6 @@ func (p *Project) Resources() []api.Resource {
 	if p.loader != nil {
 		all = append(all, p.loader.dbt.tables...)
 	}
-	if p.Freshness == nil { // it keeps the record that earlier releases wrote, and that their clusters accept
-		for i := range all {
-			all[i].Outputs = withoutLookupMarks(all[i].Outputs)
-		}
-	}
-	if p.Identities == nil {
-		for i := range all {
-			all[i].Outputs = withoutCopyMarks(all[i].Outputs)
-		}
-	}
 	return all
 }
 

@@ -346,7 +346,6 @@ type (
 		Started  bool                 `json:"started,omitempty"`  // rows flow
 		Poised   bool                 `json:"poised,omitempty"`   // it has a head start and is ready for rows; said until it is confirmed
 		Holds    dataflow.Epoch       `json:"holds,omitempty"`    // with the state of this checkpoint
-		Keeps    bool                 `json:"keeps,omitempty"`    // it and all who pass this on know Deploy.Kept
 		Regions  Regions              `json:"regions,omitempty"`  // as Ready said
 	}
 	// Report is the attempt's metrics, for people.

@@ -60,7 +60,7 @@ func (c Cut) Whole(before []dataflow.Part) (p dataflow.Part, ok bool) {
 }
 
 // Without returns d without the files that the parts of a checkpoint before have. It is for a head start
-// that holds these and Keeps.
+// that holds these.
 func (d Deploy) Without(before []dataflow.Part) Deploy {
 	if len(before) == 0 || len(d.Parts) == 0 {
 		return d

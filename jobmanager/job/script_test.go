@@ -36,8 +36,7 @@ type world struct {
 	unfit   []string        // if set, only these nodes refuse, and blame themselves
 	output  bool            // the sink prepares some with each epoch
 	ahead   bool            // nodes support standby attempts
-	follows bool            // a standby can catch up on later checkpoints
-	keeps   []string        // nodes that know Deploy.Kept; with any, each epoch adds a file to the state
+	grows   bool            // each epoch adds a file to the state
 	spreads bool            // the job manager has no --stay-put
 	onNode  bool            // the input of the source is on its node
 	moves   bool            // nodes support successors
@@ -196,11 +195,11 @@ func (w *world) told(m control.Message) (says []job.Event) {
 	case control.Prepare:
 		w.printf("%s: prepare attempt %d%s from epoch %d%s", to.Node, to.Attempt, map[bool]string{true: " of " + m.Pack}[m.Pack != ""], m.Restored, map[bool]string{true: ", in the job's process"}[m.Stays])
 	case control.Deploy:
-		if len(m.Kept) > 0 {
+		if w.grows && len(m.Kept) > 0 {
 			w.printf("%s: is not told again %d files of one part", to.Node, slices.MaxFunc(m.Kept, func(a, b control.Kept) int { return a.Files - b.Files }).Files)
 		}
 		if m.Beside != nil {
-			w.printf("%s: attempt %d of %v beside %d%s", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt, map[bool]string{true: fmt.Sprint(" with epoch ", m.Beside.Epoch)}[w.follows])
+			w.printf("%s: attempt %d of %v beside %d with epoch %d", to.Node, to.Attempt, m.Subtasks, m.Beside.Attempt, m.Beside.Epoch)
 			for _, h := range m.Beside.Heirs {
 				if slices.Contains(m.Subtasks, h.Subtask) {
 					w.printf("   %s is the heir of %s", h.Subtask, h.Of)
@@ -258,10 +257,8 @@ func (w *world) told(m control.Message) (says []job.Event) {
 		say(control.Prepared{To: to, Refused: refused, Unfit: refused != "" && len(w.unfit) > 0, Ahead: w.ahead, Moves: w.moves && !w.lost["moves"]})
 	case control.Deploy:
 		switch {
-		case m.Beside != nil && w.follows:
-			say(control.Running{To: to, Poised: true, Holds: m.Beside.Epoch, Keeps: slices.Contains(w.keeps, to.Node)})
 		case m.Beside != nil:
-			say(control.Running{To: to, Poised: true})
+			say(control.Running{To: to, Poised: true, Holds: m.Beside.Epoch})
 		case m.Takes != nil:
 			say(control.Halted{To: to, As: m.Takes.As})
 		default:
@@ -276,7 +273,7 @@ func (w *world) told(m control.Message) (says []job.Event) {
 			if w.output && s.Chain == "count" {
 				p.Commits = []dataflow.CommitHandle{{Sink: "out", Subtask: s.Index, Epoch: m.Epoch}}
 			}
-			for e := dataflow.Epoch(1); e <= m.Epoch && len(w.keeps) > 0 && s.Chain == "count"; e++ {
+			for e := dataflow.Epoch(1); e <= m.Epoch && w.grows && s.Chain == "count"; e++ {
 				p.Files = append(p.Files, dataflow.FileRef{Epoch: e, Object: fmt.Sprint(s, e), Length: 1})
 			}
 			say(control.Acked{To: to, Epoch: m.Epoch, Part: p})
@@ -340,9 +337,9 @@ func (w *world) command(d *datadriven.TestData) {
 		strategy := ""
 		d.MaybeScanArgs(w.t, "strategy", &strategy)
 		w.nodesAre(names, n)
-		w.output, w.ahead, w.follows = !d.HasArg("no-output"), d.HasArg("ahead"), d.HasArg("follows")
+		w.output, w.ahead = !d.HasArg("no-output"), d.HasArg("ahead")
 		w.moves, w.spreads, w.onNode = d.HasArg("moves"), d.HasArg("spreads"), d.HasArg("on-node")
-		d.MaybeScanArgs(w.t, "keeps", &w.keeps)
+		w.grows = d.HasArg("grows")
 		interval := time.Second
 		if d.HasArg("seldom") { // checkpoints do not fill the script
 			interval = time.Hour

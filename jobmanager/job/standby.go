@@ -40,10 +40,6 @@ type standbyAttempt struct {
 	rounds  int             // how many checkpoints it was given after the first
 	known   []dataflow.Part // of the previous checkpoint; all nodes have these files, so Deploy omits them
 
-	// Limits of nodes with older builds.
-	cannotCatchUp bool // some node cannot be given a newer checkpoint
-	needsAllFiles bool // some node must be sent the whole list of files each time
-
 	lastEpoch dataflow.Epoch              // the epoch whose parts are forwarded; 0: it is not triggered yet
 	forwarded map[dataflow.SubtaskID]bool // the parts that were forwarded with all files in the checkpoint store
 }
@@ -66,7 +62,7 @@ func (s *standbyAttempt) hasAllNodes() bool {
 
 // heldParts returns the parts that all its nodes have, and need not be sent again.
 func (s *standbyAttempt) heldParts() []dataflow.Part {
-	if s.needsAllFiles || s.cannotCatchUp || len(s.ready) < len(s.placed) {
+	if len(s.ready) < len(s.placed) {
 		return nil
 	}
 	return s.deploy.Parts
@@ -109,7 +105,7 @@ func (h *handover) advanceStandby(n *pendingHandover) (done bool) {
 		}
 		h.warmStandby(n)
 	case s.isReady():
-		if s.cannotCatchUp || s.rounds == maxCatchUpRounds || h.now.Sub(s.givenAt) <= t.Follow {
+		if s.rounds == maxCatchUpRounds || h.now.Sub(s.givenAt) <= t.Follow {
 			return true
 		}
 		h.warmStandby(n)
@@ -237,10 +233,9 @@ func (h *handover) onStandbyMessage(m control.Message) {
 	switch m := m.(type) {
 	case control.Running:
 		s := h.standby
-		// A report for an earlier checkpoint is stale. Older builds name none, and so cannot be given a second one.
-		if m.Poised && runsOn(s.placed, m.Node) && (m.Holds == 0 || m.Holds == s.deploy.Beside.Epoch) {
+		// A report for an earlier checkpoint is stale.
+		if m.Poised && runsOn(s.placed, m.Node) && m.Holds == s.deploy.Beside.Epoch {
 			s.ready[m.Node] = true
-			s.cannotCatchUp, s.needsAllFiles = s.cannotCatchUp || m.Holds == 0, s.needsAllFiles || !m.Keeps
 			h.advance()
 		}
 	case control.Failed:
@@ -255,9 +250,7 @@ func (h *handover) buildTrigger(t checkpoint.Trigger) control.Trigger {
 	m := control.Trigger{Epoch: t.Epoch, Complete: t.Complete, Followed: n != nil && !n.trial && n.whyNoStandby == ""}
 	if s != nil && t.Last && s.lastEpoch == 0 && s.isReady() {
 		s.lastEpoch, m.Last, m.Moves = t.Epoch, true, len(s.successors) > 0
-		if !s.cannotCatchUp {
-			m.Since = s.deploy.Beside.Epoch
-		}
+		m.Since = s.deploy.Beside.Epoch
 	}
 	return m
 }

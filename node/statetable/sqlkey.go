@@ -123,8 +123,8 @@ func (k sqlKey) decode(b []byte) (_ any, err error) {
 
 // parse reads SQL values or JSON. The value of a single column needs no brackets, and a string or a time no quotes.
 func (k sqlKey) parse(text string) (any, error) {
-	if key, ok := k.parseStored(text); ok {
-		return key, nil
+	if text == "" && len(k.t.fields) == 0 {
+		return coerce(k.t, []any{})
 	}
 	v, err := parseJSON(text)
 	if err != nil {
@@ -145,19 +145,6 @@ func (k sqlKey) parse(text string) (any, error) {
 		}
 	}
 	return coerce(k.t, []any{text})
-}
-
-// parseStored reads a key in its stored form, which is the only one that released versions take.
-func (k sqlKey) parseStored(text string) (key any, ok bool) {
-	var b []byte
-	key, err := parseKey(k.stored, text)
-	if err == nil {
-		b, err = k.stored.encode(key)
-	}
-	if err == nil {
-		key, err = k.decode(b)
-	}
-	return key, err == nil
 }
 
 var errNoValues = errors.New(`write its values as SQL or as JSON, such as (7, 'anna') or [7, "anna"]`)

@@ -19,7 +19,7 @@ func TestSQLKeys(t *testing.T) {
 		texts         []string
 	}{
 		{nil, "", "{}", []string{"", "()", "{}"}},
-		{of("long"), seven, `{"c":7}`, []string{"7", "[7]", `{"c":7}`, seven}},
+		{of("long"), seven, `{"c":7}`, []string{"7", "[7]", `{"c":7}`}},
 		{of("long"), "", refused, []string{"", "a", "7.5", "3 + 4", "(7, 8)"}},
 		{of("string"), "\x017\x00\x00", `{"c":"7"}`, []string{"7", "'7'", "X'37'", `{"c":"7"}`}},
 		{of("string"), "\x00", `{"c":null}`, []string{"NULL", `{"c":null}`}},

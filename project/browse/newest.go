@@ -11,8 +11,7 @@ import (
 )
 
 // newest reads at least limit messages from the end of each partition, and returns those with the latest times.
-// Released clients rely on that choice. If a partition's times are out of order, it leaves holes that no rest can
-// describe, so pages come from scan.
+// If a partition's times are out of order, that leaves holes which no rest can describe, so pages come from scan.
 func newest(ctx context.Context, read readFunc, unread map[int32]fetch.Span, limit int) ([]api.Message, error) {
 	kept := tail{messages: []api.Message{}, limit: limit}
 	seen := map[int32]int{}

@@ -205,7 +205,7 @@ func New(d control.Deploy, node string) *Machine {
 	}
 	if d.Beside != nil {
 		m.standby = &standby{plan: &d.Plan, formerPlan: &d.Beside.Plan, baseParts: d.Parts, successors: d.Beside.Heirs,
-			status: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch, Keeps: true}}
+			status: control.Running{To: d.To, Subtasks: d.Subtasks, Holds: d.Beside.Epoch}}
 	}
 	return m
 }

@@ -85,11 +85,6 @@ func printNodes(w io.Writer, p *jobmanager.Preview) {
 	if p.Changes == nil && !changes {
 		fmt.Fprintln(w, "unchanged: all outputs keep their state")
 	}
-	for _, n := range p.Nodes {
-		if p.Changes == nil && changes { // an older job manager tells only this
-			fmt.Fprintf(w, "%s\t%s\t%s\n", n.Node, n.Fate, n.Why)
-		}
-	}
 	for _, r := range p.Readers {
 		fmt.Fprintf(w, "\nThe source %q of the job %s takes only the appends of %s, so it cannot follow the "+
 			"replacement: run that job with --fresh afterwards%s.\n", r.Source, r.Pipeline, r.Table, spec.FreshLoses)
