@@ -76,8 +76,7 @@ type loader struct {
 	writers  map[api.Dataset]*writer              // the first of each table
 	mirrors  []string                             // the names with mirrorMark among them
 
-	dbt     dbtProject
-	applied *api.Project // the cluster's record, once it was asked for; empty if there is none
+	dbt dbtProject
 }
 
 // Load reads a project. If its files have mistakes, the error is yamlfile.Faults. A project that is returned with them

@@ -47,14 +47,15 @@ func (l *loader) readJobs() {
 		}
 	}
 	// live.t stands for t only if nothing writes live.t, which is not known before all other jobs are compiled.
-	waiting := slices.Concat(slices.Collect(maps.Values(l.compileInOrder(queue, false)))...)
+	stored := &keeper{loader: l}
+	waiting := slices.Concat(slices.Collect(maps.Values(l.compileInOrder(queue, stored, false)))...)
 	queue = slices.DeleteFunc(queue, func(j *Job) bool { return !slices.Contains(waiting, j) })
-	l.reportWaiting(l.compileInOrder(queue, true))
+	l.reportWaiting(l.compileInOrder(queue, stored, true))
 }
 
 // compileInOrder compiles each job once its inputs are known, and returns the others by the table that they wait for.
 // With shorten, a job may read a table under its name without LIVE or a catalog.
-func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*Job {
+func (l *loader) compileInOrder(queue []*Job, stored *keeper, shorten bool) map[api.Dataset][]*Job {
 	waiting := map[api.Dataset][]*Job{}
 	ahead := &drafter{loader: l, drafts: map[*Job]*draft{}}
 	for ; len(queue) > 0 && l.ctx.Err() == nil; queue = queue[1:] {
@@ -75,7 +76,7 @@ func (l *loader) compileInOrder(queue []*Job, shorten bool) map[api.Dataset][]*J
 			return err == nil
 		})
 		if len(missing) == 0 {
-			missing, err = l.keepStored(j, compiled, err)
+			missing, err = stored.keepStored(j, compiled, err)
 		}
 		if len(missing) > 0 {
 			waiting[missing[0]] = append(waiting[missing[0]], j)

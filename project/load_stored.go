@@ -17,9 +17,15 @@ import (
 // or give its tables other types. Neither may stop an apply or reach the readers of those tables, so the stored job then
 // takes the place of the compiled one.
 
-// keepStored does that for a job. refusal is the error of compiling it, and the error that remains is returned. missing
-// has the inputs of the stored job that are not known yet.
-func (l *loader) keepStored(j *Job, d *draft, refusal error) (missing []api.Dataset, _ error) {
+// A keeper finds such jobs for a loader.
+type keeper struct {
+	*loader
+	applied *api.Project // the cluster's record, once it was asked for; empty if there is none
+}
+
+// keepStored gives a job its stored definition if it needs that. refusal is the error of compiling it, and the error
+// that remains is returned. missing has the inputs of the stored job that are not known yet.
+func (l *keeper) keepStored(j *Job, d *draft, refusal error) (missing []api.Dataset, _ error) {
 	faults, refused := errors.AsType[yamlfile.Faults](refusal)
 	was, applied := l.appliedJob(j)
 	if !applied || !refused && (refusal != nil || sameColumns(was.Outputs, j.Outputs)) {
@@ -35,7 +41,7 @@ func (l *loader) keepStored(j *Job, d *draft, refusal error) (missing []api.Data
 		!refused && sameColumns(kept.Outputs, j.Outputs) {
 		return nil, refusal
 	}
-	tables := &tableFinder{loader: l}
+	tables := &tableFinder{loader: l.loader}
 	if job, ok := stored.(*sqljob.Job); ok && refused && !tables.fit(job) || tables.missing != nil {
 		return tables.missing, refusal
 	}
@@ -49,7 +55,7 @@ func (l *loader) keepStored(j *Job, d *draft, refusal error) (missing []api.Data
 }
 
 // appliedJob returns what the project's record says of the job in a file, if that has had the present language.
-func (l *loader) appliedJob(j *Job) (_ api.Resource, ok bool) {
+func (l *keeper) appliedJob(j *Job) (_ api.Resource, ok bool) {
 	if l.applied == nil {
 		l.applied = new(api.Project)
 		if l.options.Cluster != nil { // planning reports a cluster that does not answer
@@ -71,7 +77,7 @@ func (l *loader) appliedJob(j *Job) (_ api.Resource, ok bool) {
 }
 
 // storedJob returns the cluster's job of a name, or nil if it has none with the project's values of its parameters.
-func (l *loader) storedJob(name, path string) jobfile.Definition {
+func (l *keeper) storedJob(name, path string) jobfile.Definition {
 	cluster, err := l.options.Cluster(l.ctx)
 	if err != nil {
 		return nil

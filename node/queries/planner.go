@@ -231,7 +231,7 @@ func (q *Planner) PlanUpgrade(
 			return nil, err
 		}
 	}
-	if next, err = next.Resuming(ctx, previous, lake); err != nil {
+	if next, err = sqljob.Resuming(ctx, next, previous, lake); err != nil {
 		return nil, err
 	}
 	if next, previous, err = q.alignNames(ctx, s, next, previous); err != nil {

@@ -135,21 +135,21 @@ func (j *Job) With(ctx context.Context, params map[string]string, lake Lake) (*J
 	if maps.Equal(all, j.Params) {
 		return j, nil
 	}
-	return j.compileAgain(ctx, migrate.SQLText(j.SQL), all, lake)
+	return compileAgain(ctx, j, migrate.SQLText(j.SQL), all, lake)
 }
 
 // Resuming returns the job of a PySpark stream with the sources that the state of a previous one needs. It is j if it
 // has them, or is another kind of job.
-func (j *Job) Resuming(ctx context.Context, previous *Job, lake Lake) (*Job, error) {
+func Resuming(ctx context.Context, j, previous *Job, lake Lake) (*Job, error) {
 	text := migrate.StreamScript(j.SQL, previous.SQL)
 	if !j.MicroBatches || text == j.SQL {
 		return j, nil
 	}
-	return j.compileAgain(ctx, text, j.Params, lake)
+	return compileAgain(ctx, j, text, j.Params, lake)
 }
 
-// compileAgain plans a text with the functions and the language of the job.
-func (j *Job) compileAgain(ctx context.Context, text string, params map[string]string, lake Lake) (*Job, error) {
+// compileAgain plans a text with the functions and the language of a job.
+func compileAgain(ctx context.Context, j *Job, text string, params map[string]string, lake Lake) (*Job, error) {
 	routines, err := udf.ParseRoutines(j.Routines)
 	if err != nil {
 		return nil, err

@@ -180,7 +180,7 @@ func TestStreamResumesWithAnotherScript(t *testing.T) {
 		previous, must := stream(tt.stored), mustIn(t)
 		lake := func(context.Context) (string, error) { return t.TempDir(), nil }
 		for range 2 {
-			next := must(must(stream(tt.now).Resuming(t.Context(), previous, lake)).Following(previous))
+			next := must(must(Resuming(t.Context(), stream(tt.now), previous, lake)).Following(previous))
 			u, err := next.After(previous, false)
 			if err != nil || slices.ContainsFunc(u.Fates, func(f change.Fate) bool { return f.Fate != change.Reused }) {
 				t.Fatalf("with %s: %v, %v", tt.now, u.Fates, err)
