@@ -75,7 +75,8 @@ func TestSelectionMatchesTheTree(t *testing.T) {
 
 // .ci/parts resumes a round, repeats what failed until it passes, and does not report a skipped part as passed.
 func TestPartsScript(t *testing.T) {
-	t.Setenv("SIZE", "") // make test-changed sets it
+	t.Setenv("SIZE", "") // make test-changed passes on these two
+	t.Setenv("WEIR_BESIDE", "")
 	dir := t.TempDir()
 	err := os.CopyFS(dir, fstest.MapFS{
 		".ci/parts": {Data: must(os.ReadFile(filepath.Join(testenv.Root(t), ".ci", "parts")))},
