@@ -131,7 +131,8 @@ func (c *compiler) surpriseOfPattern(x syntax.Expr, in *column.Schema) string {
 		return surprise + ", and this pattern may have one: write a constant"
 	}
 	if tree, err := resyntax.Parse(pattern.Str, resyntax.Perl); err == nil && hasDollar(tree) {
-		return surprise + `: write \\z for the end of the text`
+		// In an ordinary string, one backslash too few for YAML and SQL would silently leave the letter z.
+		return surprise + `: write \z for the end of the text, in a raw string such as r'^abc\z'`
 	}
 	return ""
 }
