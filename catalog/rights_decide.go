@@ -125,7 +125,7 @@ func (r *Rights) denial(who Person, on Object, right Right) error {
 	byTable := on.Kind == KindTable && right != Create && !r.has(who, target, See) && r.has(who, target, Browse)
 	switch {
 	case who.Name == "":
-		return denied("%s is open to some alone, and nobody knows who you are: say a token of the cluster", place)
+		return denied("%s needs a grant, and you are not logged in: give a token of the cluster, which a server takes only with --login", place)
 	case who.Analyst && !r.Closed(on):
 		return denied("%s has the role analyst, and so reads only what was granted: %s can say GRANT %s ON %s TO %s, "+
 			"which closes it to users without a grant", name, grantor, privilege, target, grantee)

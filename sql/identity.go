@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/weirstream/weir/catalog"
 	"github.com/weirstream/weir/internal/syntax"
 	"github.com/weirstream/weir/sql/internal/duck"
 	"github.com/weirstream/weir/sql/internal/sqltext"
@@ -19,6 +20,7 @@ import (
 type identity struct {
 	s      *Session
 	macros map[string]string // the definitions that DuckDB has, by name
+	holder *catalog.Person   // of a command's token, once the cluster was asked
 }
 
 // alwaysTrue matches PostgreSQL's tests of access. DuckDB defines them as true, so a check that used one would pass for
@@ -32,8 +34,16 @@ const serverSchema = "pgc"
 var errPrivilegeInView = errors.New("a view with grants of its own cannot call pg_has_role or has_*_privilege, " +
 	"because they would be true for every reader: use is_member('GROUP') or current_user")
 
-// name is the value of current_user.
-func (id *identity) name() string {
+// name is the value of current_user. A command's token decides before its account on the machine, so that a view shows
+// the same rows as on a server.
+func (id *identity) name(ctx context.Context) string {
+	if o := &id.s.opts; id.holder == nil && !o.Confined && o.KnownPerson != nil {
+		who, _ := o.KnownPerson(ctx) // a command works without a cluster
+		id.holder = &who
+	}
+	if id.holder != nil && id.holder.Name != "" {
+		return id.holder.Name
+	}
 	user := cmp.Or(id.s.opts.Who, whoami())
 	if at := strings.LastIndexByte(user, '@'); at >= 0 { // before the host
 		user = user[:at]
@@ -63,7 +73,7 @@ func (id *identity) define(ctx context.Context, text string) error {
 			}
 		case toks[i].Kind != syntax.WordToken, slices.ContainsFunc([]string{".", "macro", "function", "exists"}, toks[i-1].Is):
 		case name == "current_user" || name == "session_user", isolated && (name == "user" || name == "current_role"):
-			definition = "() AS " + sqltext.Literal(id.name())
+			definition = "() AS " + sqltext.Literal(id.name(ctx))
 		case slices.Contains(resolve.MembershipFunctions, name) && toks[i+1].Is("("):
 			if id.macros[name] == "" {
 				if taken, err := id.s.routines.isDuckDBs(ctx, name); err != nil {

@@ -192,7 +192,7 @@ func New(ctx context.Context, o Options) (s *Session, err error) {
 func (s *Session) initialize() (err error) {
 	o := s.opts
 	s.db = &duck.DB{}
-	s.barrier, s.identity = &barrier{s: s}, &identity{s, map[string]string{}}
+	s.barrier, s.identity = &barrier{s: s}, &identity{s: s, macros: map[string]string{}}
 	s.views, s.places, s.kept = map[string]shownAt{}, map[string][]lake.Place{}, map[string][]stmt.Ref{}
 	s.declared = &declarations{s, map[string]*declaration{}}
 	if s.routines, err = newRoutines(s); err != nil {

@@ -39,7 +39,7 @@ func (p *sparkScope) warn(message string) {
 
 // options are those for a text in Spark's dialect that sees only the lake.
 func (p *sparkScope) options(ctx context.Context, f *stmt.Fragment) ducksql.Options {
-	database, user := cmp.Or(f.Within, "default"), p.s.identity.name()
+	database, user := cmp.Or(f.Within, "default"), p.s.identity.name(ctx)
 	return ducksql.Options{
 		Scope: dialect.Scope{Dialect: dialect.Spark, Settings: f.Settings, Warn: p.warn}, PadChars: true,
 		Session: map[string]string{"current_database": database, "current_schema": database, "current_user": user, "session_user": user},

@@ -89,6 +89,7 @@ func TestAnAnalystsCommandReadsOnlyWithAGrant(t *testing.T) {
 	}
 	for _, tt := range [][3]string{
 		{"analyst", "from gold.t", "2"},
+		{"analyst", "select current_user as n", "analyst"},
 		{"analyst", "from " + own, "3"},
 		{"analyst", "from '" + csv + "'", "4"},
 		{"analyst", "create temp table mine as select 5 as n; from mine", "5"},
