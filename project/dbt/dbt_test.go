@@ -60,8 +60,8 @@ func TestJobHasItsViews(t *testing.T) {
 	job, err := m.Job(m.Nodes["model.totals"])
 	for _, want := range []string{
 		"VIEW `s`.`totals` PARTITIONED BY (shop, day) TBLPROPERTIES ('delta.targetFileSize' = '134217728') AS",
-		"from `paid` group",
-		"CREATE TEMPORARY VIEW `paid` AS select * from `raw`.`orders` where",
+		"from `s`.`paid` group",
+		"CREATE TEMPORARY VIEW `s`.`paid` AS select * from `raw`.`orders` where",
 	} {
 		if err != nil || !strings.Contains(job, want) {
 			t.Errorf("got %s, %v; want %s in it", job, err, want)

@@ -52,16 +52,14 @@ func (m *Manifest) query(n *Node, d syntax.Dialect, nameOf func(*Node) syntax.Na
 // Job returns the SQL job of a materialized view. Its query keeps the lines of the model.
 func (m *Manifest) Job(n *Node) (string, error) {
 	text := "SET 'sql.dialect' = 'spark'; CREATE MATERIALIZED VIEW " + printName(n.Table(), syntax.Spark) + n.clauses()
-	// A stream cannot read a view of the lake, so it gets the queries of those that are models.
+	// A stream cannot read a view of the lake, so it gets the queries of those that are models. They keep their schemas,
+	// or else a common table expression of the same name would hide them.
 	queue := []*Node{n}
 	nameOf := func(input *Node) syntax.Name {
-		if input.Config.Materialized != "view" {
-			return input.Table()
-		}
-		if !slices.Contains(queue, input) {
+		if input.Config.Materialized == "view" && !slices.Contains(queue, input) {
 			queue = append(queue, input)
 		}
-		return input.Table()[1:]
+		return input.Table()
 	}
 	for i := 0; i < len(queue); i++ {
 		query := m.query(queue[i], syntax.Spark, nameOf)
@@ -76,7 +74,7 @@ func (m *Manifest) Job(n *Node) (string, error) {
 			}
 		}
 		if i > 0 {
-			text += "CREATE TEMPORARY VIEW " + printName(queue[i].Table()[1:], syntax.Spark)
+			text += "CREATE TEMPORARY VIEW " + printName(queue[i].Table(), syntax.Spark)
 		}
 		text += " AS " + query + "\n;" + queue[i].Config.Header + "\n;"
 	}
