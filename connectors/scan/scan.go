@@ -137,6 +137,10 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		hook, err := s.decoding().Hook(reflect.TypeFor[T]())
 		source.Hooks, source.Err = append(source.Hooks, hook), err
 	}
+	if s.Input.Source.Versioned {
+		hook, err := spec.WantedColumnsHook(reflect.TypeFor[T](), s.storedColumns())
+		source.Hooks, source.Err = append(source.Hooks, hook), err
+	}
 	for _, name := range s.hookedMetadata() {
 		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.MetadataHook + name, Elem: reflect.TypeFor[T]()})
 	}
@@ -175,6 +179,14 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		records = share(records)
 	}
 	return rows(s, records, name+" fields", f)
+}
+
+// storedColumns returns the wanted columns that a table can have.
+func (s *Scan) storedColumns() []column.Field {
+	return slices.DeleteFunc(slices.Clone(s.Schema.Fields), func(f column.Field) bool {
+		isMetadata := slices.ContainsFunc(s.Input.Metadata, func(m spec.MetadataColumn) bool { return m.Column == f.Name })
+		return isMetadata || f.Name == record.Rest
+	})
 }
 
 // hookedMetadata returns the names for spec.MetadataHook.

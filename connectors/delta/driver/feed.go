@@ -47,6 +47,9 @@ func (r *reader) feed(at place) (err error) {
 
 // versions reads the changes of some commits, in the columns of s.
 func (r *reader) versions(at place, c *deltalake.Commits, s *deltalake.Snapshot, deletesFirst bool) error {
+	if err := r.checkColumns(s); err != nil {
+		return err
+	}
 	batches := c.Changes(r.ctx, s, r.columns(s))
 	if deletesFirst {
 		batches = withDeletesFirst(batches)

@@ -182,6 +182,9 @@ func (r *reader) appended(at place, c *deltalake.Commits) error {
 	}
 	added[0] = added[0][min(at.File, len(added[0])):]
 	s := r.table.Latest()
+	if err := r.checkColumns(s); err != nil {
+		return err
+	}
 	shared := func(files []*deltalake.AddFile) bool { return len(r.newRows) == 0 && r.sharesFiles(s, files) }
 	if at.begun() { // an earlier version of the query had a limit
 		shared = func([]*deltalake.AddFile) bool { return false }

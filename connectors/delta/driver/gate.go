@@ -121,7 +121,7 @@ func (r *reader) sharesCheckpointed() {
 
 // logPosition returns the position of the log, which reflects the versions of its round if it is in one.
 func (r *reader) logPosition() position {
-	p := position{*r.log, r.tracker.taken}
+	p := position{*r.log, r.tracker.taken, r.known}
 	if target := r.inRound(); target != nil {
 		p.Reflects = progress.Versions{}
 		maps.Copy(p.Reflects, r.tracker.taken.Reflects)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake"
+	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/rowtype"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/stream/spi"
@@ -29,17 +30,20 @@ type reader struct {
 	openedAt   int64             // the newest version when the reader was opened
 	openedWith *deltalake.Schema // of that version
 
+	wanted []column.Field // that a flow or an SQL job reads; nil if they are not checked
+
 	sharedRows int64
 	shared     sharedSnapshot // fixed once the reader is open
 	tracker    tracker
 
 	// Of the goroutine that follows.
-	schema *deltalake.Schema // that load is for
-	load   []loader          // of each column
-	vector []int             // of each in a batch
-	dealt  *deltalake.Schema // of the rows that any subtask may process
-	arena  spi.Arena
-	recent [2]*deltalake.Snapshot // of a static table
+	schema  *deltalake.Schema // that load is for
+	load    []loader          // of each column
+	vector  []int             // of each in a batch
+	dealt   *deltalake.Schema // of the rows that any subtask may process
+	checked *deltalake.Schema // that known is of
+	arena   spi.Arena
+	recent  [2]*deltalake.Snapshot // of a static table
 	// newRows has the rows to read of the files that the current commits add in place of others.
 	newRows map[*deltalake.AddFile]rowSet
 
@@ -63,6 +67,7 @@ type reader struct {
 	between bool          // the last Poll came to the end of a commit
 	left    int64         // rows of a snapshot, or of a static table's refresh, that are not queued
 	goal    int64         // the version after the newest one at the first PastBacklog; 0 before
+	known   readColumns   // of the newest version that was checked
 	backlog backlog
 	watch   logWatch
 	gate    gate

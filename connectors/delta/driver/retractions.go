@@ -87,8 +87,11 @@ func (r *reader) snapshotRows(at place, s *deltalake.Snapshot) error {
 
 // transition reads the changes of one commit.
 func (r *reader) transition(at place, x *deltalake.Transition) error {
+	err := r.checkColumns(x.To)
+	if err != nil {
+		return err
+	}
 	r.announce(true, 0)
-	var err error
 	if len(x.Removed) == 0 && x.ChangesData() && r.sharesFiles(x.To, x.Added) && layoutOf(x.From) == layoutOf(x.To) {
 		err = r.putTasks(at, x.To, x.Added)
 	} else {

@@ -155,8 +155,12 @@ func (s Source) open(
 	r.gen = gen
 	r.cfg.atomic = spec.HasHook(env, spi.CatchUpHook) && r.cfg.follow != "" && r.cfg.most == weight{}
 	err = r.restore(ctx, restored)
+	var log position
 	if err == nil {
-		err = r.openTracker(restored)
+		log, err = logPositionIn(restored)
+	}
+	if err == nil {
+		err = cmp.Or(r.openColumns(log.Columns), r.openTracker(log.upstream))
 	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: table %q: %w", readWho, r.cfg.path, err)

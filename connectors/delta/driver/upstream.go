@@ -33,10 +33,11 @@ type upstream struct {
 	Timeout  int64             `json:"timeout,omitempty"`  // the longest idle timeout of the followed writers
 }
 
-// A position is what a checkpoint has of a split. Only that of the log has an upstream.
+// A position is what a checkpoint has of a split. Only that of the log has an upstream and columns.
 type position struct {
 	place
 	upstream
+	Columns readColumns `json:"columns,omitempty"`
 }
 
 // A tracker is the part of a reader that knows the progress of the table's writers.
@@ -52,8 +53,16 @@ type tracker struct {
 	timeouts bool
 }
 
+// logPositionIn returns the restored position of the log, which is zero for a job without state.
+func logPositionIn(restored []dataflow.SplitState) (p position, err error) {
+	if i := slices.IndexFunc(restored, func(s dataflow.SplitState) bool { return s.Split == commits }); i >= 0 {
+		err = json.Unmarshal(restored[i].Position, &p)
+	}
+	return p, err
+}
+
 // openTracker is called when the reader has its places.
-func (r *reader) openTracker(restored []dataflow.SplitState) error {
+func (r *reader) openTracker(restored upstream) error {
 	column, err := spec.TimeColumnOf(r.env)
 	if err != nil {
 		return err
@@ -66,11 +75,7 @@ func (r *reader) openTracker(restored []dataflow.SplitState) error {
 	if r.log == nil {
 		return nil
 	}
-	if i := slices.IndexFunc(restored, func(s dataflow.SplitState) bool { return s.Split == commits }); i >= 0 {
-		if err := json.Unmarshal(restored[i].Position, &t.queued); err != nil {
-			return err
-		}
-	}
+	t.queued = restored
 	if reflects := t.queued.Reflects; latest.Protocol().IsView() && latest.Version() == r.log.Version-1 {
 		err = r.trackSnapshot(latest) // older checkpoints have no upstream
 		if reflects != nil {
