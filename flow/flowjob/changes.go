@@ -3,6 +3,7 @@ package flowjob
 import (
 	"slices"
 
+	"github.com/weirstream/weir/connectors/console"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/record"
@@ -33,14 +34,9 @@ func (c *compiler) chooseChanges(d *demand) {
 			publishes := logged && s.spec.Log && s.passesKind // it writes complete change events
 			s.changes = deletes && hasKey && !d.windowed && !ownWay && !publishes
 			s.ignoresDeletes = deletes && hasKey && !d.windowed && !s.changes
-			if s.ignoresDeletes && !namesKind && !publishes {
-				c.warn(s.key, "a script gets _change_type, so this sink writes deletes as rows: "+
-					"set changes: apply, or changes: events if the script handles them")
-			}
-			keyless := s.spec.Deletes && !s.spec.Log && !hasKey && !d.windowed && !ownWay
-			if keyless && c.anySource(func(in *spec.Input) bool { return in.Debezium }) {
-				c.warn(s.key, "this sink has no key, so it appends Debezium's updates and deletes as rows: "+
-					"give it %s, or set changes: events", s.spec.KeyOption)
+			// A stored flow goes on, because its pack cannot be edited.
+			if logged && !s.changes && !namesKind && !s.seesKind() && !c.flow.stored {
+				c.refuseUnmarked(s, d, hasKey)
 			}
 		case !deletes:
 			s.settings.Fault(option, "no source of this flow yields deletes: leave changes out")
@@ -51,6 +47,33 @@ func (c *compiler) chooseChanges(d *demand) {
 		default:
 			s.changes = true
 		}
+	}
+}
+
+// seesKind reports whether a sink tells deletes and old rows from new ones, or need not because it stores nothing. A
+// sink that makes columns of undeclared fields leaves the change type out.
+func (s *sink) seesKind() bool {
+	dropsKind := func(one *sink) bool { return one.needsTypes() || one.spec.Infers(one.settings.values) }
+	return s.spec.Name == console.Kind || s.passesKind && !slices.ContainsFunc(s.chain(), dropsKind)
+}
+
+// refuseUnmarked reports a sink that would get the deletes and the old rows of a change log as new rows.
+func (c *compiler) refuseUnmarked(s *sink, d *demand, hasKey bool) {
+	const declare = "declare _change_type under the source's fields"
+	switch {
+	case d.windowed:
+		c.at(s.key, "the window would add the source's deletes and updates like inserts: follow them with an sql step "+
+			"and its key, or choose the events with a step such as where: _change_type = 'insert'")
+	case hasKey:
+		c.at(s.key, "a script gets _change_type, so this sink would write deletes as rows: "+
+			"set changes: apply, or changes: events if the script handles them")
+	case d.scriptGetsKind:
+		c.at(s.key, "this sink would get the source's deletes and updates as new rows: if the script handles them, %s", declare)
+	case s.spec.Deletes && s.spec.KeyOption != "":
+		c.at(s.key, "this sink would append the source's deletes and updates as new rows: give it %s to apply them, "+
+			"or %s and keep it in the rows to store events", s.spec.KeyOption, declare)
+	default:
+		c.at(s.key, "this sink would get the source's deletes and updates as new rows: %s, and keep it in the rows", declare)
 	}
 }
 

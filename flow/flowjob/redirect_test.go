@@ -69,7 +69,7 @@ sink: {`+sink+`}`))
 
 // An old change of a database is not replayed into a sink that applies changes, unless the user insists.
 func TestReplayOfChanges(t *testing.T) {
-	for sink, applies := range map[string]bool{`{table: a.b, key: id}`: true, `{table: a.b}`: false} {
+	for sink, applies := range map[string]bool{`{table: a.b, key: id}`: true, `{table: a.b, changes: events}`: false} {
 		f, err := flow.Parse("f.yaml", []byte(`flow: f
 source: {postgres: {table: t, fields: {id: long}}}
 steps: [{name: ids, select: [id]}]

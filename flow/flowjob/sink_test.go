@@ -86,23 +86,41 @@ func TestDeadLettersOfDeletedFiles(t *testing.T) {
 	}
 }
 
-// Nothing in such a flow shows that its script turns deletes into rows.
-func TestWarnsOfDeletesThroughAScript(t *testing.T) {
-	const text = `flow: f
-source: {postgres: {table: s, fields: {id: long}}}
-steps: [%s]
-sink: {postgres: {table: t, key: id, %s}}`
-	const script = "{name: s, script: {command: [cat], fields: {id: long}}}"
-	for _, tt := range []struct {
-		step, option string
-		warns        bool
-	}{{script, "", true}, {script, "changes: apply", false}, {script, "changes: events", false}, {"{select: [id]}", "", false}} {
-		f, err := Parse(builtin.Connectors(), "f.yaml", fmt.Appendf(nil, text, tt.step, tt.option))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if got := fmt.Sprint(f.Warnings()); strings.Contains(got, "writes deletes as rows") != tt.warns {
-			t.Errorf("%s with %q has the warnings %s", tt.step, tt.option, got)
+// No sink and no window takes a delete or an old row for a new one.
+func TestUnmarkedChangesAreRefused(t *testing.T) {
+	const (
+		table    = "postgres: {table: s, fields: {id: long, at: timestamp}, time: at}"
+		declared = "postgres: {table: s, fields: {id: long, _change_type: string}}"
+		feed     = "delta: {table: s, changes: feed, fields: {id: long}}"
+		debezium = "kafka: {topic: s, envelope: debezium, fields: {id: long}}"
+		ids      = "{select: [id]}"
+		script   = "{name: s, script: {command: [cat], fields: {id: long}}}"
+		window   = "{name: w, window: {every: 1h, by: id, select: {n: count(*)}}}"
+	)
+	for _, tt := range []struct{ source, steps, sink, cure string }{
+		{table, ids, "delta: t", "give it key"},
+		{table, "{set: {x: id + 1}}", "delta: t", "give it key"},
+		{feed, ids, "mysql: {table: t}", "give it key"},
+		{debezium, "", "delta: {table: t, new_fields: columns}", "give it key"},
+		{table, ids, "files: out", "declare _change_type"},
+		{table, script, "postgres: {table: t, key: id}", "set changes: apply"},
+		{table, script, "files: out", "if the script handles them"},
+		{table, window, "delta: t", "the window would add"},
+
+		{table, ids, "delta: {table: t, key: id}", ""},
+		{table, ids, "delta: {table: t, changes: events}", ""},
+		{table, ids, "console: {}", ""},
+		{table, "", "files: out", ""},
+		{declared, "{select: [id, _change_type]}", "delta: t", ""},
+		{table, script, "postgres: {table: t, key: id, changes: apply}", ""},
+		{table, script, "postgres: {table: t, key: id, changes: events}", ""},
+		{table, `{where: "_change_type = 'insert'"}, ` + window, "delta: t", ""},
+		{"postgres: {table: s, growing: id, fields: {id: long}}", ids, "delta: t", ""},
+	} {
+		text := fmt.Appendf(nil, "flow: f\nsource: {%s}\nsteps: [%s]\nsink: {%s}", tt.source, tt.steps, tt.sink)
+		_, err := Parse(builtin.Connectors(), "f.yaml", text)
+		if (err == nil) != (tt.cure == "") || !strings.Contains(fmt.Sprint(err), tt.cure) {
+			t.Errorf("%s\ngot %v, want %q", text, err, tt.cure)
 		}
 	}
 }

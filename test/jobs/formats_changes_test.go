@@ -148,16 +148,12 @@ sink: {delta: {table: t, key: id, new_fields: rescue}}`)
 }
 
 func TestWarnsOfChangelogWithoutKey(t *testing.T) {
-	for file, text := range map[string]string{
-		"f.yaml": "flow: f\nsource: {kafka: {topic: a, envelope: debezium}}\nsink: {delta: {table: t, new_fields: columns}}",
-		"j.sql": `CREATE TABLE s (id INT) WITH ('connector' = 'kafka', 'topic' = 'a', 'format' = 'debezium-json');
-			CREATE MATERIALIZED VIEW v AS SELECT * FROM s`,
-	} {
-		d, err := jobfile.Compile(t.Context(), builtin.Connectors(), file, []byte(text), jobfile.Options{})
-		rig.Check(t, err)
-		if got := d.Warnings(); len(got) != 1 || !contains(got, "has no key") {
-			t.Errorf("%s: got %v", file, got)
-		}
+	const text = `CREATE TABLE s (id INT) WITH ('connector' = 'kafka', 'topic' = 'a', 'format' = 'debezium-json');
+		CREATE MATERIALIZED VIEW v AS SELECT * FROM s`
+	d, err := jobfile.Compile(t.Context(), builtin.Connectors(), "j.sql", []byte(text), jobfile.Options{})
+	rig.Check(t, err)
+	if got := d.Warnings(); len(got) != 1 || !contains(got, "has no key") {
+		t.Errorf("got %v", got)
 	}
 }
 

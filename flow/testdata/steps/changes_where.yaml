@@ -7,7 +7,7 @@ steps:
 sinks:
   table: {delta: {table: orders, key: id}}
   by_email: {postgres: {table: orders, key: email}}
-  events: {delta: {table: history}}
+  events: {delta: {table: history, changes: events}}
 tests:
   - name: a delete needs only its key, and the source's own fields are no undeclared ones
     given:
