@@ -54,6 +54,7 @@ func (l *loader) checkDatasets() {
 	for _, j := range l.Jobs {
 		check(&writer{"the job " + j.Name, func(api.Dataset) source { return j.source }}, j.Outputs, nil)
 	}
+	l.checkQueues()
 	for _, d := range l.DAGs {
 		check(&writer{"the DAG " + d.Definition.Name, d.sourceOf}, d.Outputs, d.reads)
 	}
@@ -68,6 +69,24 @@ func (l *loader) checkDatasets() {
 			l.report(l.Config.Fault(declared.at, "%s is a materialized view, whose query decides its columns: remove it here", d))
 		case !written && declared.schema == nil && !l.isKnownByPattern(d):
 			l.report(l.Config.Fault(declared.at, "nothing in the project writes %s, and it has no columns: declare them, or move it to external", d))
+		}
+	}
+}
+
+// checkQueues reports jobs that share a dead-letter queue. A letter does not name its job, so each would replay the
+// records of the other.
+func (l *loader) checkQueues() {
+	owners := map[api.Dataset]*Job{}
+	for _, j := range l.Jobs {
+		for _, o := range j.Outputs {
+			switch first := owners[o.Dataset]; {
+			case o.Mode != api.WriteDeadLetters:
+			case first == nil:
+				owners[o.Dataset] = j
+			case first.File != j.File:
+				l.report(j.fault(spellings(o.Dataset), "%s is also the dead-letter queue of the job %s (%s), and each job would "+
+					"replay the other's records: give this one its own", o.Dataset, first.Name, first.File))
+			}
 		}
 	}
 }

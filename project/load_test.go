@@ -102,6 +102,9 @@ func TestMistakesHaveTheirFileAndLine(t *testing.T) {
 			"back.yaml:2:17: the datasets form a cycle, in which rows would go round for ever: topic:orders is computed from bronze.orders is computed from topic:orders"},
 		"two jobs write a table": {"", files{"second.yaml": flowOf("second", "orders", "bronze/orders")},
 			"second.yaml:4:15: bronze.orders has two writers, the job second and the job orders (orders.yaml:4)"},
+		"two jobs share a queue": {"", files{
+			"a.yaml": flowOf("a", "orders", "s.a") + "\nerrors: {delta: s.bad}", "b.yaml": flowOf("b", "orders", "s.b") + "\nerrors: {delta: s.bad}",
+		}, "b.yaml:6:17: s.bad is also the dead-letter queue of the job a (a.yaml)"},
 		"a job and a DAG write a table": {"", files{"d.yaml": "dag: d\ntasks: {a: {sql: a.sql}}\n", "a.sql": "SELECT 1;\nDELETE FROM bronze.orders WHERE id = 1"},
 			"a.sql:2:13: bronze.orders has two writers, the DAG d and the job orders"},
 		"a default outside dev": {"prod", files{config.FileName: withProd, "least.yaml": least}, "least.yaml:3:3: the parameter least has no value in the environment prod"},

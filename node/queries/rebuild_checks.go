@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/delta/driver"
 	"github.com/weirstream/weir/connectors/view"
@@ -24,10 +25,11 @@ import (
 //     are exempt.
 //   - Each source must still have the records that the job has read, unless the user accepts the loss.
 
-// otherWriter returns another pipeline whose job writes a table, or "". If ended is set, terminated jobs count too.
+// otherWriter returns another pipeline whose job writes a table, or "". If ended is set, terminated jobs count too,
+// apart from replays of dead letters, which write for another job.
 func (r rebuild) otherWriter(table string, ended bool) dataflow.Pipeline {
 	for _, j := range r.q.Jobs.Jobs() {
-		include := j.Pipeline != r.last.Pipeline && (ended || !j.Phase.Terminal())
+		include := j.Pipeline != r.last.Pipeline && (ended && !api.IsReplay(j.Pipeline) || !j.Phase.Terminal())
 		if include && r.q.Datasets.WritersOf(&j.Plan.Graph, table) != nil {
 			return j.Pipeline
 		}

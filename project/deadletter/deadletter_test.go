@@ -87,7 +87,7 @@ func TestLettersOfASplitAreInTheOrderOfTheirOffsets(t *testing.T) {
 func TestOnlyJSONFilesAreRead(t *testing.T) {
 	for format, readable := range map[string]bool{"": true, "json": true, "csv": false, "raw": false, "avro": false, "parquet": false} {
 		from := stream.Sink{Kind: "files", Format: format, Options: map[string]string{"path": t.TempDir()}}
-		if err := read(t.Context(), nil, from, nil); errors.As(err, new(unreadable)) == readable {
+		if err := new(Queue).read(t.Context(), from, nil); errors.As(err, new(unreadable)) == readable {
 			t.Errorf("format %q: got %v", format, err)
 		}
 	}

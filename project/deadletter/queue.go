@@ -80,7 +80,13 @@ type Queue struct {
 	pipeline string             // of the job, if that was named
 	params   map[string]string
 	own      map[string]string // the connections that the job has beside the cluster's
-	marks    string            // a checksum that tells whether others were replayed since
+	marks    markState
+}
+
+// A markState is what Read has seen of earlier replays. It tells whether others were replayed since.
+type markState struct {
+	sum    string                // of the marks
+	tables []*deltalake.Snapshot // from which they were read
 }
 
 // OfFlow returns the queue of a flow or an SQL job with some parameters. It reads nothing.
@@ -148,6 +154,7 @@ func (q *Queue) Read(ctx context.Context) error {
 	var letters []flowjob.Refusal
 	var marks []string
 	size := 0
+	q.marks = markState{}
 	err := q.readSinks(ctx, func(x flowjob.Refusal) error {
 		if x.Reason == flowjob.PutBack || x.Reason == flowjob.Done {
 			marks, size = append(marks, x.ID), size+letterBytes
@@ -171,7 +178,7 @@ func (q *Queue) Read(ctx context.Context) error {
 		sortWithinSplits(q.Pending)
 	}
 	sum := sha256.Sum256([]byte(strings.Join(marks, " ")))
-	q.marks = hex.EncodeToString(sum[:4])
+	q.marks.sum = hex.EncodeToString(sum[:4])
 	return nil
 }
 

@@ -47,7 +47,7 @@ func (q *Queue) readSinks(ctx context.Context, each func(flowjob.Refusal) error)
 	}
 	var absent []error
 	for i, from := range append([]stream.Sink{first}, others...) {
-		err := read(ctx, q.cluster, from, each)
+		err := q.read(ctx, from, each)
 		switch {
 		case errors.As(err, new(unwritten)):
 			absent = append(absent, err)
@@ -72,7 +72,8 @@ func (e unwritten) Unwrap() error { return e.error }
 type unreadable struct{ error }
 
 // read calls each for the letters and marks that a sink has written.
-func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Refusal) error) error {
+func (q *Queue) read(ctx context.Context, from stream.Sink, each func(flowjob.Refusal) error) error {
+	c := q.cluster
 	decode := func(line []byte) error {
 		var r flowjob.Refusal
 		if err := json.Unmarshal(line, &r); err != nil || r.Step == "" {
@@ -117,7 +118,9 @@ func read(ctx context.Context, c Cluster, from stream.Sink, each func(flowjob.Re
 		if err != nil {
 			return err
 		}
-		return readTable(ctx, t, each)
+		s := t.Latest()
+		q.marks.tables = append(q.marks.tables, s)
+		return readTable(ctx, s, each)
 	}
 	return unreadable{fmt.Errorf("weir errors cannot read dead letters from the %s sink: "+
 		"name another sink, such as errors: {files: {path: refused}}", from.Kind)}
@@ -171,8 +174,8 @@ func readTopic(ctx context.Context, cl *kgo.Client, name string, each func(*kgo.
 	return t.Read(ctx, fetch.ReadOptions{Spans: spans}, each)
 }
 
-func readTable(ctx context.Context, t *deltalake.Table, each func(flowjob.Refusal) error) error {
-	for b, err := range t.Latest().Scan(ctx, deltalake.ScanOptions{}) {
+func readTable(ctx context.Context, s *deltalake.Snapshot, each func(flowjob.Refusal) error) error {
+	for b, err := range s.Scan(ctx, deltalake.ScanOptions{}) {
 		if err != nil {
 			return err
 		}

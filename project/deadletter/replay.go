@@ -13,8 +13,10 @@ import (
 
 	"github.com/weirstream/weir/api"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/deltalake"
 	"github.com/weirstream/weir/flow/flowjob"
 	"github.com/weirstream/weir/internal/clock"
+	"github.com/weirstream/weir/internal/model"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/jobmanager/fsm"
 )
@@ -177,15 +179,24 @@ func (q *Queue) send(ctx context.Context, some []flowjob.Refusal) error {
 	return q.cluster.During(fmt.Sprintf("processing %d dead letters as job %s", len(some), j.ID), func() error { return awaitEnd(ctx, q.cluster, string(j.ID)) })
 }
 
-// replayName returns the name of the next replay. An erasure deletes marks, so their checksum alone may be that of an
-// earlier replay.
+// replayName returns the name of the next replay. An erasure or a rebuild deletes marks, so their checksum alone may be
+// that of an earlier replay. Only a table is rebuilt, and it keeps the transactions of those replays.
 func (q *Queue) replayName(ctx context.Context) string {
-	sum := q.marks
+	sum := q.marks.sum
 	ledger, _ := q.cluster.Erasures(ctx) // a user need not have the lake's keys, and a name that is taken is refused
 	if n := ledger.QueuesErased(); n > 0 {
-		sum = fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, q.marks, n)))
+		sum = fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, sum, n)))
 	}
-	return api.ReplayName(q.flow.Pipeline(), sum)
+	for ; ; sum = fmt.Sprintf("%.4x", sha256.Sum256([]byte(sum))) {
+		name := api.ReplayName(q.flow.Pipeline(), sum)
+		hasWritten := func(s *deltalake.Snapshot) bool {
+			_, ok := s.TxnVersion(name + "/" + model.QueueSink)
+			return ok
+		}
+		if !slices.ContainsFunc(q.marks.tables, hasWritten) {
+			return name
+		}
+	}
 }
 
 // awaitEnd waits until a job is finished.
