@@ -169,6 +169,7 @@ func New(cfg Config) (*Machine, error) {
 	if s != nil {
 		m.src = &source{m: m, runner: s, reader: cfg.Ops[0].Reader, mayHaveRows: true}
 		m.src.supplier, _ = readerAs[spi.Supplier](m.src.reader)
+		m.src.timeHolder, _ = readerAs[TimeHolder](m.src.reader)
 		m.src.inTransaction = func() bool { return false }
 		if t, ok := readerAs[spi.Transactor](m.src.reader); ok {
 			m.src.inTransaction = t.Within

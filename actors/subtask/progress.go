@@ -121,7 +121,7 @@ func (s *source) settling() bool {
 	if !ok || !s.hasWatermarks || s.m.phase != running {
 		return false
 	}
-	if !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply) {
+	if !s.caughtUp || s.m.ops[0].cfg.Until != nil || s.holdsTime() || s.m.now-s.caughtUpAt < timer.IdleTimeout(s.supply) {
 		s.settledAt = 0
 		return true
 	}

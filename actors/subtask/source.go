@@ -23,6 +23,13 @@ import (
 //   - A split that is known to have unread rows is not idle, even while backpressure or the rate limit keeps it from
 //     being read. Otherwise the watermark would advance, and those rows would be late.
 
+// A TimeHolder is a spi.Reader whose rows come in sets without an order, such as files.
+type TimeHolder interface {
+	// HoldsTime reports whether the reader is within such a set. Until its end, the source is not idle, and its
+	// watermark stays where it is.
+	HoldsTime() bool
+}
+
 // source is the state of a subtask whose first operator, the head, is a source.
 type source struct {
 	m                  *Machine
@@ -37,6 +44,7 @@ type source struct {
 	backpressured      bool           // the chain had no room for rows
 	supply             []spi.Supply
 	supplier           spi.Supplier // the reader, if it implements this
+	timeHolder         TimeHolder   // likewise
 	inTransaction      func() bool  // the reader is within a transaction, which no barrier may split
 	hasWatermarks      bool         // the job takes watermarks from this source
 	mayHaveRows        bool         // the last Poll returned rows, or the reader has not been asked
@@ -205,6 +213,10 @@ func (s *source) updateEventTime() {
 	if t.Low == spi.FinalWatermark {
 		t = finalTime(t)
 	}
+	byClock := !t.Idle && t.Last < 0 // as processing time is, which waits for no rows
+	if !byClock && s.holdsTime() {
+		t.Low, t.Idle = s.low, false
+	}
 	s.m.idle, s.m.slowestInput = t.Idle, t.Last
 	// Rows that are too far in the future leave through a port of their own, if the job asks for that.
 	if t.Aside != nil {
@@ -216,6 +228,11 @@ func (s *source) updateEventTime() {
 	}
 	s.low = t.Low
 	s.m.applyEventTime(t)
+}
+
+// holdsTime reports whether the reader keeps the watermark from following the rows.
+func (s *source) holdsTime() bool {
+	return s.timeHolder != nil && s.hasWatermarks && s.timeHolder.HoldsTime()
 }
 
 // applyEventTime sets the watermark and the idleness of a subtask whose head is a source or a watermark generator.

@@ -79,6 +79,9 @@ func (r *reader) next() bool {
 	r.queue[0] = chunk{}
 	r.queue = r.queue[1:]
 	r.held -= r.head.size()
+	if !r.head.last {
+		r.head.split.begun = true
+	}
 	r.changed.Broadcast()
 	return true
 }
@@ -100,6 +103,8 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	switch {
 	case h.last:
 		s.ended = h.before
+		// A last line without a line end is read by the second visit. A file that always has one must not stop time.
+		s.begun = s.begun && h.visit == 1 && s.pending
 		s.next, s.line, s.done = h.at, h.line, !s.queued && h.visit == s.visits
 		s.gone = s.gone || s.lost && s.done
 	case h.fault == nil:

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats/textfile"
@@ -98,6 +97,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.stamp, s.overwritten = stamp{p.Size, p.Listed, p.Tag}, p.Resent
+		s.begun = !done && p.Next > 0 // its restored watermark is that of the rows so far
 		if again {
 			s.done, s.again = false, true
 		}
@@ -199,6 +199,7 @@ func (r *reader) limitHead(most int) int {
 	until := r.env.Until[h.split.path]
 	switch left := until - h.at; {
 	case h.split.next >= until, left < 0, left == 0 && !h.last:
+		h.split.begun = h.split.begun && !(h.last && left >= 0)
 		r.head = chunk{}
 		return 0
 	case h.batch != nil || h.values != nil:
@@ -207,22 +208,4 @@ func (r *reader) limitHead(most int) int {
 		h.data = h.data[:left]
 	}
 	return most
-}
-
-// RenewBacklog implements spi.BacklogRenewer.
-func (r *reader) RenewBacklog() {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.backlog = nil
-}
-
-// PastBacklog implements spi.BacklogReader.
-func (r *reader) PastBacklog() bool {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.backlog == nil {
-		r.backlog = append([]*split{}, r.splits...)
-	}
-	r.backlog = slices.DeleteFunc(r.backlog, func(s *split) bool { return s.gone || s.done && !s.pending })
-	return len(r.backlog) == 0
 }

@@ -144,6 +144,11 @@ func (r *refused) Supply(to []spi.Supply) []spi.Supply {
 	return append(to, make([]spi.Supply, len(r.ids))...) // spi.Waiting
 }
 
+func (r *refused) HoldsTime() bool {
+	in, _ := r.now()
+	return in == nil || in.HoldsTime()
+}
+
 func (r *refused) Place(split int) string {
 	if in, _ := r.now(); in != nil {
 		return in.Place(split)

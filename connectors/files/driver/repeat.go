@@ -17,7 +17,7 @@ func checkRepeat(options map[string]string) error {
 // rest of its interval, or frequent restarts would keep it from reading.
 func (r *reader) firstPause() time.Duration {
 	if !r.repeats {
-		return r.watch
+		return r.nextPause()
 	}
 	return r.watch - max(0, r.clock.Now().Sub(time.UnixMilli(r.lastPass)))
 }

@@ -295,6 +295,7 @@ type split struct {
 	next    int64       // offset in the text after the last record handed out
 	line    int64       // lines before next
 	done    bool        // all that was there has been handed out
+	begun   bool        // some of it has, and the rest belongs to the same backlog
 	ended   mark        // of the text before next, if the file ended there when it was read
 	of      samefile.ID // the file that next counts in, where another one may take its place; zero: id
 
@@ -380,7 +381,8 @@ type reader struct {
 	known    map[string]*split // by path
 	away     []*split          // to be tidied
 	closed   bool
-	backlog  []*split // that PastBacklog waits for; nil before its first call
+	backlog  []*split      // that PastBacklog waits for; nil before its first call
+	peersBy  time.Duration // when the other subtasks have seen the files of the last listing
 	todo     []task
 	step     step
 	queue    []chunk
@@ -411,6 +413,26 @@ func (r *reader) take(s *split) {
 func (r *reader) add(found []*split) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.queueFiles(found)
+}
+
+// addListed is add for a later listing, which has taken some time.
+func (r *reader) addListed(found []*split, took time.Duration) {
+	r.mu.Lock()
+	before := len(r.todo)
+	r.queueFiles(found)
+	news := len(r.todo) > before
+	if news {
+		r.awaitPeers(took)
+	}
+	r.mu.Unlock()
+	if news {
+		r.env.Wake() // the subtask is no longer idle, however long the first file takes to open
+	}
+}
+
+// queueFiles is add for a caller that holds mu.
+func (r *reader) queueFiles(found []*split) {
 	r.follow(found)
 	r.noteUnlisted(found)
 	for _, f := range found {
@@ -452,14 +474,15 @@ func (r *reader) again(s, f *split) {
 // look finds new files and new lines until the reader closes.
 func (r *reader) look() {
 	said := ""
-	for pause := r.firstPause(); clock.Sleep(r.ctx, r.clock, pause) == nil; pause = r.watch {
+	for pause := r.firstPause(); clock.Sleep(r.ctx, r.clock, pause) == nil; pause = r.nextPause() {
+		began := r.clock.Monotonic()
 		found, err := r.list(r.ctx)
 		if err == nil {
 			said = ""
 			if r.repeats {
 				r.forgetFinished()
 			}
-			r.add(found)
+			r.addListed(found, r.clock.Monotonic()-began)
 			continue
 		}
 		if r.ctx.Err() != nil {
@@ -497,10 +520,10 @@ func (r *reader) Supply(to []spi.Supply) []spi.Supply {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, s := range r.splits {
-		if s.done && (!s.pending || r.clock.Monotonic()-s.since >= max(2*s.rest, 4*r.watch)) {
-			to = append(to, spi.Over)
-		} else {
+		if r.waits(s) {
 			to = append(to, spi.Waiting)
+		} else {
+			to = append(to, spi.Over)
 		}
 	}
 	return to
