@@ -199,7 +199,7 @@
 //
 //   - JSON files: Reads each object as a record, unless SplitJson first splits the file as one array.
 //   - JSON output: Writes one record per line or message, also where NiFi writes an array. May write 70.0 as 70.
-//   - Listings: Does not read a file again when it is overwritten. Leaves files and folders alone whose names begin
+//   - Listings: Stops when a file of records is overwritten. Leaves files and folders alone whose names begin
 //     with _.
 //   - Field names: Takes a field such as Role for role if the record lacks that, and then writes it as role.
 //   - File names: Names its own files of records, and never replaces one. A whole copy gets an ID if its name is taken,

@@ -88,7 +88,7 @@ func (n *nifi) fetch(list, p *processor) (after string) {
 	p.reached = true
 	switch done := p.text("None", "Completion Strategy"); done {
 	case "None":
-		n.note(p.at, "%s keeps its files: unlike NiFi, a flow does not read a file again when it is overwritten", p.name)
+		n.note(p.at, "%s keeps its files: unlike NiFi, a flow that reads their records stops when one is overwritten", p.name)
 	case "Delete File":
 		after = ", after: delete"
 	case "Move File":

@@ -69,7 +69,7 @@ func (n *nifi) objects(p, at *processor, after string, w *way) string {
 		if otherRoot, otherQuery := n.store(at, w); otherRoot != root || otherQuery != query {
 			at.fault("", "it reads from another place than %s lists", p.name)
 		}
-		n.note(at.at, "%s keeps its files: unlike NiFi, a flow does not read a file again when it is overwritten", at.name)
+		n.note(at.at, "%s keeps its files: unlike NiFi, a flow that reads their records stops when one is overwritten", at.name)
 	}
 	where, names := "", ""
 	if p.kind == "ListS3" {

@@ -7,13 +7,23 @@ type Cut struct {
 	Offsets map[string]int64 `json:"offsets,omitempty"` // of a topic: the first later offset of each split
 	Time    time.Time        `json:"time,omitzero"`     // of files: those that were not modified after it
 	Path    string           `json:"path,omitempty"`    // of files, as their source resolves it
+
+	// Files has the newest files, by a hash of their names. What they had stays covered when they are modified.
+	Files map[string]FileEnd `json:"files,omitempty"`
+}
+
+// A FileEnd is where a file ended at a cut.
+type FileEnd struct {
+	Modified int64  `json:"mod"` // Unix microseconds
+	Size     int64  `json:"size"`
+	Sum      uint32 `json:"sum,omitempty"` // the CRC-32 of its last bytes; 0: unknown
 }
 
 // A Position is where a source has read a record.
 type Position struct {
 	Split    string
 	Offset   int64
-	Modified time.Time // of a file; if it is not known, the file counts as old
+	Modified time.Time // a record of a file was not written later; if that is not known, it counts as old
 }
 
 func (c *Cut) covers(p Position) bool {

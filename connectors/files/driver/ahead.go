@@ -35,26 +35,31 @@ const (
 
 // A chunk is some whole records of a file, or a fault of it.
 type chunk struct {
-	split  *split
-	path   string      // of its file
-	file   samefile.ID // that it is of
-	before mark        // with last: of the text before at
-	rows   *rows
-	quotes bool          // cells of data have quotes
-	data   []byte        // of an oversized record only its beginning
-	lines  []int32       // the length of each line of data, with its end; nil unless all are plain
-	reuse  func()        // for reader.lend, if data has a buffer to itself; else nil
-	batch  *column.Batch // in place of data
-	values []avro.Value  // likewise
-	row    int           // of batch or values: the first that was not handed out
-	at     int64         // offset of data in the text
-	line   int64         // lines before it, if it has rows
-	end    int64         // with a fault: offset behind what it is about
-	fault  error
-	last   bool // the file had no more
-	visit  int  // with last: which of its visits found that
+	split   *split
+	path    string      // of its file
+	file    samefile.ID // that it is of
+	before  mark        // with last: of the text before at
+	rows    *rows
+	quotes  bool          // cells of data have quotes
+	data    []byte        // of an oversized record only its beginning
+	lines   []int32       // the length of each line of data, with its end; nil unless all are plain
+	reuse   func()        // for reader.lend, if data has a buffer to itself; else nil
+	batch   *column.Batch // in place of data
+	values  []avro.Value  // likewise
+	row     int           // of batch or values: the first that was not handed out
+	at      int64         // offset of data in the text
+	line    int64         // lines before it, if it has rows
+	end     int64         // with data or a fault: offset behind what it is about
+	fault   error
+	last    bool // the file had no more
+	visit   int  // with last: which of its visits found that
+	pending bool // with last: as in its split
 
-	modified time.Time // of its file, if the reader has a filter
+	digest   digest // at its end
+	atStart  digest // with data
+	original []byte // data, of which nothing is handed out
+
+	age age // of its records, if the reader has a filter
 }
 
 // size is the memory that the records take.
@@ -98,9 +103,10 @@ func (r *reader) read() {
 		v := &visit{reader: r, split: r.todo[0].split, final: r.repeats || r.todo[0].final}
 		r.todo = r.todo[1:]
 		v.split.visits++
+		v.suspect = r.proves() && v.split.proof.changed && v.split.from > 0
 		r.mu.Unlock()
 		err := v.findAndRun()
-		if r.watch > 0 && errors.Is(err, fs.ErrNotExist) && r.forget(v.split) {
+		if r.watch > 0 && errors.Is(err, fs.ErrNotExist) && (r.forget(v.split) || r.keepRemoved(v.split)) {
 			continue
 		}
 		if err != nil {
@@ -153,6 +159,12 @@ func (r *reader) put(c chunk) error {
 	return nil
 }
 
+// put is reader.put with what the visit knows of the file.
+func (v *visit) put(c chunk) error {
+	c.digest, c.age = v.digest, v.age
+	return v.reader.put(c)
+}
+
 // A visit reads a file from where the last one stopped to its end.
 type visit struct {
 	*reader
@@ -176,13 +188,19 @@ type visit struct {
 	endsWithObject bool           // what follows the last line end is a JSON object
 	headers        *[]spec.Header // for rows
 
-	modified time.Time // as in a chunk
+	digest    digest      // of what was queued
+	opened    samefile.ID // zero: unknown
+	suspect   bool        // the file has changed, and is not proved to have what was read
+	postponed bool        // only its mark was compared
+
+	age age // as in a chunk
 }
 
 // findAndRun reads the split's file under the name that it has now.
 func (v *visit) findAndRun() (err error) {
 	for {
 		if v.path = v.find(v.split); v.path == "" {
+			v.digest = v.split.proof.queued
 			return v.put(chunk{split: v.split, at: v.split.from, line: v.split.fromLine, last: true})
 		}
 		if v.watch == 0 {
@@ -198,12 +216,8 @@ func (v *visit) findAndRun() (err error) {
 }
 
 func (v *visit) run() error {
-	if v.filter != nil {
-		info, err := v.disk.Stat(v.path)
-		if err != nil {
-			return err
-		}
-		v.modified = time.UnixMicro(stampOf(info).mod)
+	if err := v.findAge(); err != nil {
+		return err
 	}
 	if v.content == "whole" {
 		return v.whole()
@@ -230,6 +244,14 @@ func (v *visit) run() error {
 	}
 	if err := v.readStamp(file); err != nil {
 		return errors.Join(err, file.Close())
+	}
+	if v.proves() && v.countsRows() {
+		if err := v.proveBytes(file); err != nil {
+			return errors.Join(v.differs(err), file.Close())
+		}
+		if v.proved() {
+			return errors.Join(v.leaveUnread(false), file.Close())
+		}
 	}
 	if v.rowJSON != nil {
 		return v.batches(file)
@@ -262,16 +284,23 @@ func (v *visit) run() error {
 		cells, err = v.cellReader(form)
 	}
 	if errors.Is(err, errNoHeader) {
+		if v.suspect {
+			return v.differs(errShort)
+		}
 		return v.leave(v.size, !v.final)
 	}
 	if err != nil {
 		return v.fault(err, v.final || !whole)
 	}
 	v.rows = &rows{form: form, cells: cells, told: text.Told(), headers: v.headers}
-	if err := v.resume(); errors.Is(err, errAnew) {
-		return v.rewritten()
+	v.age.plain = text.Plain
+	if err := v.resume(); errors.Is(err, errAnew) || errors.Is(err, errShort) {
+		return v.differs(err)
 	} else if err != nil {
 		return v.fault(err, true)
+	}
+	if v.proves() && v.proved() {
+		return v.leaveUnread(false)
 	}
 	rest, err := v.records()
 	if errors.Is(err, textfile.ErrCut) {
@@ -286,15 +315,27 @@ func (v *visit) run() error {
 	return v.leave(v.size, rest > 0)
 }
 
-// rewritten ends the visit of a file whose content is not the one that was read before.
-func (v *visit) rewritten() error {
-	if v.after != afterKeep {
+// differs ends the visit of a file whose content is not the one that was read before, for errAnew or errShort. It
+// returns any other error as it is.
+func (v *visit) differs(why error) error {
+	switch short := errors.Is(why, errShort); {
+	case !short && !errors.Is(why, errAnew):
+		return why
+	case !v.proves():
 		return v.anew()
+	case short && !v.final && v.watch > 0: // it may be on its way to the same content
+		return v.leaveUnread(true)
 	}
-	v.mu.Lock()
-	v.reportResent(v.split)
-	v.mu.Unlock()
-	return v.leave(v.size, false)
+	return v.replacedError()
+}
+
+// leaveUnread ends a visit that has queued nothing.
+func (v *visit) leaveUnread(pending bool) error {
+	v.at, v.line = v.split.from, v.split.fromLine
+	if pending {
+		v.digest = digest{}
+	}
+	return v.leave(v.size, pending)
 }
 
 // open opens the file, or a copy of it where it must lie here to be read.
@@ -336,6 +377,13 @@ func (v *visit) leave(size int64, pending bool) error {
 	if v.at != s.from {
 		s.before = v.before
 	}
+	if v.digest.n == 0 || !v.hasRecords() {
+		v.digest = s.proof.queued
+	}
+	s.proof.queued = v.digest
+	if v.at == 0 {
+		s.proof.changed = false // there is nothing to compare
+	}
 	s.from, s.fromLine, s.size, s.mod, s.rests = v.at, v.line, size, mod, rests
 	s.pending, s.since, s.rest = pending, since, rest
 	s.queued = mod != 0 && mod != v.mod      // it was written meanwhile, and its size does not tell whether that was read
@@ -350,7 +398,12 @@ func (v *visit) leave(size int64, pending bool) error {
 		v.todo = append(v.todo, task{split: s})
 	}
 	v.mu.Unlock()
-	return v.put(chunk{split: s, at: v.at, line: v.line, before: s.before, last: true})
+	return v.put(chunk{split: s, at: v.at, line: v.line, before: s.before, last: true, pending: pending})
+}
+
+// hasRecords reports whether any record precedes the visit's position.
+func (v *visit) hasRecords() bool {
+	return v.at > 0 && (v.rows == nil || v.rows.form == nil || v.at > v.rows.form.Body)
 }
 
 // fault ends the visit of a file that cannot be read on; unless it counts, the rest of
@@ -358,6 +411,12 @@ func (v *visit) leave(size int64, pending bool) error {
 func (v *visit) fault(err error, counts bool) error {
 	if errors.Is(err, sftp.ErrLost) {
 		return err // it is no fault of the file
+	}
+	if v.suspect { // it could be read before
+		if counts {
+			return v.replacedError()
+		}
+		return v.leaveUnread(true)
 	}
 	if v.rows == nil {
 		v.at, v.line = v.split.from, v.split.fromLine
@@ -380,7 +439,12 @@ func (v *visit) fault(err error, counts bool) error {
 func (v *visit) resume() error {
 	s, form := v.split, v.rows.form
 	v.at, v.line = s.from, s.fromLine
-	if v.at <= form.Body {
+	if v.proves() {
+		if err := v.proveText(); err != nil {
+			return err
+		}
+	}
+	if v.at <= form.Body && s.proof.queued.n == 0 {
 		v.at, v.line = form.Body, form.Lines
 		return nil // Form left the text there
 	}

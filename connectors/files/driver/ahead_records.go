@@ -118,6 +118,7 @@ func (v *visit) putRecords(data []byte, quotes bool, reuse func()) error {
 	form := v.rows.form
 	if v.goesOn && len(data) > 0 {
 		n := form.Record(data, true)
+		v.addToDigest(data[:n])
 		if err := v.putFault(data[:min(n, badPrefix)], int64(n), errGoesOn); err != nil {
 			return err
 		}
@@ -138,6 +139,7 @@ func (v *visit) putRecords(data []byte, quotes bool, reuse func()) error {
 		if err := v.putChunk(data[:from:from], quotes, nil); err != nil {
 			return err
 		}
+		v.addToDigest(data[from : from+n])
 		if err := v.putOversized(data[from:from+min(n, badPrefix)], int64(n), int64(len(form.Trim(data[from:from+n])))); err != nil {
 			return err
 		}
@@ -152,6 +154,8 @@ func (v *visit) putChunk(data []byte, quotes bool, reuse func()) error {
 	}
 	c := chunk{split: v.split, rows: v.rows, quotes: quotes, data: data, at: v.at, line: v.line}
 	v.at += int64(len(data))
+	c.end, c.atStart, c.original = v.at, v.digest, data
+	v.addToDigest(data)
 	v.before = endOf(data)
 	c.lines = v.plainLines(data)
 	if c.lines != nil {
@@ -187,13 +191,16 @@ func (v *visit) oversized(buf []byte) (rest []byte, err error) {
 		return buf[n:], v.putChunk(buf[:n:n], true, nil)
 	}
 	length, more := int64(len(buf)), make([]byte, chunkBytes)
+	v.addToDigest(buf)
 	for {
 		n, err := v.text.Read(more)
 		if i := bytes.IndexByte(more[:n], form.End); i >= 0 {
 			length += int64(i)
+			v.addToDigest(more[:i+1])
 			return append([]byte(nil), more[i+1:n]...), v.putOversized(buf[:min(len(buf), badPrefix)], length+1, length)
 		}
 		length += int64(n)
+		v.addToDigest(more[:n])
 		if errors.Is(err, io.EOF) {
 			return nil, v.putOversized(buf[:min(len(buf), badPrefix)], length, length)
 		}

@@ -69,9 +69,9 @@ func (v *visit) queueAvro() error {
 
 // skipRead moves past the values that were queued before, and checks that the last of them are still the same.
 func (q *avroQueue) skipRead() error {
-	for n := range q.line {
+	for range q.line {
 		if _, err := q.next(); errors.Is(err, io.EOF) {
-			return q.shrunk(n)
+			return errAnew
 		} else if err != nil && !errors.As(err, new(*avro.UnresolvedError)) {
 			return err
 		}
@@ -123,7 +123,7 @@ func (r *reader) handOutAvro(b spi.Batch, most int) (n int) {
 			h.rows.described[v.Type] = headers
 		}
 		out[n] = spec.Record{Value: v.Data, Split: h.path, Offset: line, Headers: headers}
-		if r.filter != nil && r.filter.Drops(h.recordAt(line), spi.Pointer(&out[n]), nil) {
+		if r.filter != nil && r.filter.Drops(h.recordAt(line, h.at), spi.Pointer(&out[n]), nil) {
 			out[n] = spec.Record{}
 			continue
 		}

@@ -1,7 +1,6 @@
 package driver
 
 import (
-	"bytes"
 	"encoding/binary"
 	"errors"
 	"os"
@@ -17,15 +16,15 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// writeAvroIDs writes the IDs from 1 to n, each in a block of its own.
-func writeAvroIDs(t *testing.T, path string, n int) {
+// writeAvroIDs appends some IDs, each in a block of its own.
+func writeAvroIDs(t *testing.T, path string, from, to int) {
 	const schema = `{"type":"record","name":"R","fields":[{"name":"id","type":"long"}]}`
-	var file bytes.Buffer
-	w, err := goavro.NewOCFWriter(goavro.OCFConfig{W: &file, Schema: schema})
-	for id := 1; id <= n && err == nil; id++ {
+	file := must(os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o600))
+	w, err := goavro.NewOCFWriter(goavro.OCFConfig{W: file, Schema: schema})
+	for id := from; id <= to && err == nil; id++ {
 		err = w.Append([]any{map[string]any{"id": id}})
 	}
-	if err := errors.Join(err, os.WriteFile(path, file.Bytes(), 0o600)); err != nil {
+	if err := errors.Join(err, file.Close()); err != nil {
 		t.Fatal(err)
 	}
 }
@@ -57,7 +56,7 @@ func (s *stage) readAvroIDs(from []dataflow.SplitState, want int, path string) (
 // Reading resumes at any record, also from the positions of releases that read the file as JSON.
 func TestAvroResumes(t *testing.T) {
 	s, path := newStage(t), filepath.Join(t.TempDir(), "f.avro")
-	writeAvroIDs(t, path, 70)
+	writeAvroIDs(t, path, 1, 70)
 	_, within := s.readAvroIDs(nil, 3, path)
 	asJSON := s.open(s.env(0, 1, "path", path, "content", "avro"), nil)
 	s.drain(asJSON, -1, nil)
@@ -65,7 +64,7 @@ func TestAvroResumes(t *testing.T) {
 	if err := asJSON.Close(); err != nil {
 		t.Fatal(err)
 	}
-	writeAvroIDs(t, path, 72)
+	writeAvroIDs(t, path, 71, 72)
 	for next, from := range map[int64][]dataflow.SplitState{
 		4: within, 5: {{Split: path, Position: []byte(`{"next":36,"size":0,"line":5,"text":true}`)}}, 71: ended,
 	} {

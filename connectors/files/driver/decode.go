@@ -104,7 +104,7 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 	case h.last:
 		s.ended = h.before
 		// A last line without a line end is read by the second visit. A file that always has one must not stop time.
-		s.begun = s.begun && h.visit == 1 && s.pending
+		s.begun = s.begun && h.visit == 1 && h.pending
 		s.next, s.line, s.done = h.at, h.line, !s.queued && h.visit == s.visits
 		s.gone = s.gone || s.lost && s.done
 	case h.fault == nil:
@@ -113,7 +113,7 @@ func (r *reader) note(bad *[]spi.Rejected) error {
 		s.next, s.line, s.ended = h.end, h.line+1, mark{}
 	}
 	if h.fault == nil || h.rows != nil {
-		s.of = h.file
+		s.of, s.proof.handedOut, s.proof.ofHead = h.file, h.digest, nil
 	}
 	r.head = chunk{}
 	return nil
@@ -143,7 +143,7 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 			record = bytes.TrimSuffix(data[:whole], []byte{form.End})
 		}
 		p := unsafe.Add(base, uintptr(n)*size)
-		empty, e := true, error(nil)
+		empty, e, at := true, error(nil), h.at+int64(len(h.data)-len(data))
 		if skipping {
 			record = r.env.Skips.Corrected(h.path, line+1, record)
 		}
@@ -152,11 +152,10 @@ func (r *reader) decode(b spi.Batch, most int, bad *[]spi.Rejected) (n int, err 
 		}
 		if e != nil {
 			reflect.NewAt(b.Elem(), p).Elem().SetZero()
-			at := h.at + int64(len(h.data)-len(data))
 			if err = r.reject(h, at, record, fmt.Errorf("cannot decode the line%s: %w", option.As(r.shape.Elem), e), bad); err != nil {
 				break
 			}
-		} else if !empty && filtering && r.dropsLine(line+1, p, record) {
+		} else if !empty && filtering && r.dropsLine(h.recordAt(line+1, at), p, record) {
 			reflect.NewAt(b.Elem(), p).Elem().SetZero()
 		} else if !empty {
 			locate(p, h.path, line+1)
@@ -188,6 +187,12 @@ func (r *reader) skipTo(data []byte, line int64) {
 	r.mu.Lock()
 	h.split.next, h.split.line, h.split.ended = h.at, h.line, mark{}
 	h.split.of = h.file
+	// The digest of a part is left to Snapshot, which rarely needs it.
+	p := &h.split.proof
+	p.handedOut, p.ofHead = h.digest, nil
+	if left := int(h.end - h.at); left > 0 && r.proves() {
+		p.handedOut, p.ofHead = h.atStart, h.original[:len(h.original)-left]
+	}
 	if len(read) > 0 && !isEnd(read[len(read)-1]) {
 		h.split.ended = endOf(read)
 	}
@@ -220,7 +225,7 @@ func (r *reader) row(rows *rows, record []byte, p unsafe.Pointer) (empty bool, e
 
 // reject treats a record by the policy; its error fails the attempt.
 func (r *reader) reject(h *chunk, at int64, record []byte, why error, bad *[]spi.Rejected) error {
-	if r.filter != nil && h.rows != nil && r.filter.DropsRejected(h.recordAt(0), nil, h.rows.letterText(record)) {
+	if r.filter != nil && h.rows != nil && r.filter.DropsRejected(h.recordAt(0, at), nil, h.rows.letterText(record)) {
 		return nil
 	}
 	path := h.path

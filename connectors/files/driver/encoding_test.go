@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
 	"os"
@@ -12,6 +13,7 @@ import (
 	"github.com/weirstream/weir/connectors/internal/batchtest"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/formats"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // The option encoding applies to rows of bytes too, which is what flows read. A position of an older release, which
@@ -39,6 +41,9 @@ func TestEncodingOfRawRows(t *testing.T) {
 		for len(lines) < want && !r.Ended() {
 			var b batchtest.Batch[[]byte]
 			_, n, err := r.Poll(&b, 1, nil)
+			if errors.Is(err, spi.ErrStop) {
+				return "stopped", at
+			}
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -62,11 +67,11 @@ func TestEncodingOfRawRows(t *testing.T) {
 		`{"next":6,"size":17,"line":0,"text":true,"decoded":true}`:                     "Zürich Bern",
 		`{"next":5,"size":17}`:                                                         "Zürich Bern",
 		fmt.Sprintf(`{"next":5,"size":5,"line":2,"text":true,"of":5,"sum":%d}`, sum):   "Zürich Bern",
-		fmt.Sprintf(`{"next":5,"size":5,"line":2,"text":true,"of":5,"sum":%d}`, sum+1): "", // it was overwritten
+		fmt.Sprintf(`{"next":5,"size":5,"line":2,"text":true,"of":5,"sum":%d}`, sum+1): "stopped", // it was overwritten
 	} {
 		rest, at := read([]dataflow.SplitState{{Split: path, Position: []byte(old)}}, 9)
 		now := string(at[0].Position)
-		if rest != want || want != "" && !strings.HasPrefix(now, `{"next":19,"size":17,"line":4,"text":true`) {
+		if rest != want || want != "stopped" && !strings.HasPrefix(now, `{"next":19,"size":17,"line":4,"text":true`) {
 			t.Errorf("after %s: %q, and then the position %s", old, rest, now)
 		}
 	}

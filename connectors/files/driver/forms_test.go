@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"math/rand/v2"
 	"os"
 	"path/filepath"
@@ -417,17 +416,16 @@ func TestHalfLineOfWriter(t *testing.T) {
 func TestWrittenAnew(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "f")
 	s := newStage(t)
-	var log strings.Builder
 	open := func(state []dataflow.SplitState) *reader {
-		env := s.env(0, 1, "path", path, "watch_interval", "1h")
-		env.Log = slog.New(slog.NewTextHandler(&log, nil))
-		return s.open(env, state).(*reader)
+		return s.open(s.env(0, 1, "path", path, "watch_interval", "1h"), state).(*reader)
 	}
 	// rest returns the rows until all that is known was handed out.
 	rest := func(r *reader) (got []string) {
 		for !idle(r) {
 			b := &lines{}
-			if _, _, err := r.Poll(b, 10, nil); err != nil {
+			if _, _, err := r.Poll(b, 10, nil); errors.Is(err, spi.ErrStop) {
+				return append(got, "stopped")
+			} else if err != nil {
 				t.Fatal(err)
 			}
 			got = append(got, b.Values...)
@@ -442,9 +440,8 @@ func TestWrittenAnew(t *testing.T) {
 	}
 	put(t, path, "0ther content\nand more of it\n")
 	for _, state := range [][]dataflow.SplitState{r.Snapshot(), released} {
-		log.Reset()
-		if got := rest(open(state)); len(got) > 0 || !strings.Contains(log.String(), "was overwritten after it was read") {
-			t.Errorf("from %s: %q; the log says %q", state[0].Position, got, log.String())
+		if got := rest(open(state)); !slices.Equal(got, []string{"stopped"}) {
+			t.Errorf("from %s: %q", state[0].Position, got)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestInfer(t *testing.T) {
 		put(t, dir+"/"+name, text)
 	}
 	writeIDs(t, dir+"/a.parquet", 1)
-	writeAvroIDs(t, dir+"/a.avro", 1)
+	writeAvroIDs(t, dir+"/a.avro", 1, 1)
 	for _, c := range []struct{ path, format, header, want string }{
 		{"json/**", "", "true", "json struct<more:string,n:double,s:struct<a:array<boolean>>,day:date>"},
 		{"json/day=2026-03-02/**", "", "true", "json struct<more:string,n:double>"},

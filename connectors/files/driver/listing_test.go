@@ -2,11 +2,13 @@ package driver
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"net/textproto"
 	"os"
 	"path"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -63,6 +65,9 @@ func (s *stage) watch(env spi.Env, restored []dataflow.SplitState) watcher {
 	return watcher{s, r, fake}
 }
 
+// stopped follows the rows of a source that stops its job.
+const stopped = "(stopped)"
+
 // after lets time pass, and returns the rows up to the end of the listing that this causes.
 func (w watcher) after(d time.Duration) string {
 	check(w.t, w.clock.AwaitPending(w.t.Context(), 1))
@@ -70,7 +75,14 @@ func (w watcher) after(d time.Duration) string {
 	check(w.t, w.clock.AwaitPending(w.t.Context(), 1))
 	var rows []string
 	for w.r.Lag() > 0 {
-		rows = append(rows, w.drainOnce(w.r)...)
+		var b lines
+		_, _, err := w.r.Poll(&b, 50, nil)
+		if errors.Is(err, spi.ErrStop) {
+			return strings.Join(append(rows, stopped), " ")
+		}
+		check(w.t, err)
+		rows = append(rows, b.Values...)
+		runtime.Gosched()
 	}
 	return strings.Join(rows, " ")
 }
@@ -129,27 +141,6 @@ func TestRestoredSourceLeavesFolders(t *testing.T) {
 	left := names(t, dir+"/day") + names(t, dir+"/_temporary")
 	if len(rows) != 1 || left != "bc" || s.count(filesdecl.SkippedFolders) != 2 {
 		t.Errorf("rows %q, left %q, counted %v", rows, left, s.counts)
-	}
-}
-
-func TestResentFilesAreCounted(t *testing.T) {
-	for _, kind := range []string{"local", "sftp", "store"} {
-		for content, want := range map[string]int64{"x\n": 1, "xyz\n": 1, "longer\n": 1, "\"a\"\nappended\n": 0} {
-			for _, restart := range []bool{false, true} {
-				s, dir := newStage(t), land(t, "a")
-				env := s.envAt(kind, dir)
-				w := s.watch(env, nil)
-				w.after(0)
-				put(t, dir+"/a", content)
-				if restart {
-					w = s.watch(env, w.r.Snapshot())
-				}
-				rows := w.after(time.Second) + w.after(time.Second) + w.after(time.Second)
-				if n := s.count(filesdecl.ResentFiles); n != want || (rows == "appended") != (want == 0) {
-					t.Errorf("%s, %q, restart %v: rows %q, counted %d", kind, content, restart, rows, n)
-				}
-			}
-		}
 	}
 }
 

@@ -2,7 +2,6 @@ package driver
 
 import (
 	"errors"
-	"fmt"
 	"path/filepath"
 	"slices"
 	"unsafe"
@@ -41,7 +40,7 @@ func (v *visit) readByRows(size int64, queue func() error) error {
 	case v.ctx.Err() != nil:
 		return errStopped
 	case errors.Is(err, errAnew):
-		return v.rewritten()
+		return v.differs(err)
 	default:
 		return v.fault(err, v.final) // unless the file has rested, its footer may still be on the way
 	}
@@ -72,17 +71,9 @@ func (v *visit) queueBatches() error {
 		}
 	}
 	if skip > 0 {
-		return v.shrunk(v.line - skip)
-	}
-	return nil
-}
-
-// shrunk returns the error of a file that has fewer rows than were read of it.
-func (v *visit) shrunk(rows int64) error {
-	if v.after != afterKeep {
 		return errAnew
 	}
-	return fmt.Errorf("it has %d rows and had at least %d before: files must not change", rows, v.line)
+	return nil
 }
 
 func (r *reader) tail(before []byte, b *deltalake.Batch) []byte {
@@ -115,7 +106,7 @@ func (r *reader) handOut(b spi.Batch, most int) (n int) {
 	skipping, filtering := r.env.Skips.Any(), r.filters()
 	for i := range taken {
 		row, line := record.Row{Batch: h.batch, At: int32(h.row + i), From: &origins[n]}, h.line+int64(i)+1
-		if filtering && r.filter.Drops(h.recordAt(line), nil, r.rowText(row)) {
+		if filtering && r.filter.Drops(h.recordAt(line, h.at), nil, r.rowText(row)) {
 			continue
 		}
 		if !skipping || !r.skip(h, line, line, r.rowText(row)) {
@@ -134,6 +125,7 @@ func (r *reader) advance(taken, all int) {
 	h.row, h.at, h.line = h.row+taken, h.at+int64(taken), h.line+int64(taken)
 	r.mu.Lock()
 	h.split.next, h.split.line, h.split.ended, h.split.of = h.at, h.line, mark{}, h.file
+	h.split.proof.handedOut = h.digest
 	r.mu.Unlock()
 	if h.row == all {
 		r.head = chunk{}

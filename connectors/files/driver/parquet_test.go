@@ -86,8 +86,8 @@ func TestParquetColumnsKeepTheMark(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, at := s.readIDs(nil, -1, "path", path)
-	_, want, _ := strings.Cut(string(released[0].Position), ",")
-	if _, got, _ := strings.Cut(string(at[0].Position), ","); got != want {
+	_, want, _ := strings.Cut(string(withoutDigests(released)[0].Position), ",")
+	if _, got, _ := strings.Cut(string(withoutDigests(at)[0].Position), ","); got != want {
 		t.Errorf("apart from the offset, the position is %s and was %s", got, want)
 	}
 	writeIDs(t, path, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12)

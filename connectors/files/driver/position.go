@@ -41,13 +41,16 @@ type position struct {
 	// What stood before Next then: the length of a piece, and its checksum.
 	Of  int    `json:"of"`
 	Sum uint32 `json:"sum"`
+	// The digest of what was read of a kept file.
+	Digested int64  `json:"digested,omitempty"`
+	Digest   uint32 `json:"digest,omitempty"`
 }
 
 // restore takes the files that this subtask owns; all are known.
 func (r *reader) restore(states []dataflow.SplitState) error {
 	names := r.names(states)
-	for _, st := range states {
-		path, owned := cmp.Or(names[st.Split], st.Split), spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism)
+	for i, st := range states {
+		path, owned := cmp.Or(names[i], st.Split), spi.OwnsSplit(st.Split, 0, r.env.Index, r.env.Parallelism)
 		stored, err := migrate.FilesPosition(st.Position, r.restoredFile(path, owned))
 		if err != nil {
 			return fmt.Errorf("%s: cannot resume within %s: %w", sourceWho, path, err)
@@ -67,7 +70,7 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 		if r.hiddenFolder(st.Split) != "" { // an older release took it, and it must be neither read nor deleted
 			continue
 		}
-		if path == st.Split && overwritten(names, path) {
+		if names[i] == "" {
 			r.env.Log.Warn("files source: another file took the name of one that was read", "path", path, "read to its end", p.Done)
 			continue
 		}
@@ -82,21 +85,26 @@ func (r *reader) restore(states []dataflow.SplitState) error {
 				continue // it went; what is there now has its name and is new
 			}
 		}
-		if _, inStore := r.disk.(*objects); !done && !inStore {
-			info, err := r.disk.Stat(path)
+		var info fs.FileInfo
+		if _, inStore := r.disk.(*objects); !done && (!inStore || p.Next > 0 && r.after == afterKeep) {
+			info, err = r.disk.Stat(path)
 			if errors.Is(err, fs.ErrNotExist) && landing.IsUpload(path, r.path) {
 				continue // an older release began it, and it is read under its final name
 			}
 			if err != nil {
 				return fmt.Errorf("%s: a file of the checkpoint was not read to its end: %w", sourceWho, err)
 			}
-			if info.Size() < p.Size && (r.after == afterKeep || p.Of == 0) { // else it was written anew at its end
+			compared := r.proves() && (p.Digested > 0 || p.Next == 0)                     // by its visit
+			if info.Size() < p.Size && !compared && (r.after == afterKeep || p.Of == 0) { // else it was written anew at its end
 				return fmt.Errorf("%s: %s had %d bytes at the checkpoint and has %d now: files must not change", sourceWho, path, p.Size, info.Size())
 			}
 		}
 		s := &split{path: path, id: p.id(), next: p.Next, line: p.Line - 1, done: done, from: p.Next, fromLine: p.Line - 1, size: p.Size, mod: p.Mod, rests: !p.Held, since: r.clock.Monotonic(), before: mark{p.Of, p.Sum}}
 		s.ended, s.damaged = s.before, p.Damaged && !again
 		s.stamp, s.overwritten = stamp{p.Size, p.Listed, p.Tag}, p.Resent
+		if r.after == afterKeep {
+			r.restoreProof(s, p, info)
+		}
 		s.begun = !done && p.Next > 0 // its restored watermark is that of the rows so far
 		if again {
 			s.done, s.again = false, true
@@ -152,6 +160,9 @@ func (r *reader) Snapshot() []dataflow.SplitState {
 }
 
 func (r *reader) position(s *split) []byte {
+	if s.proof.position != nil {
+		return s.proof.position
+	}
 	text, next, goes := "", s.next, r.after != afterKeep
 	if r.watch > 0 {
 		text = `,"more":true`
@@ -166,7 +177,7 @@ func (r *reader) position(s *split) []byte {
 	if s.overwritten && !goes {
 		text += `,"resent":true`
 	}
-	if !goes && s.stamp.size == s.size {
+	if !goes && s.stamp.size == s.size && !s.proof.changed {
 		text += fmt.Sprintf(`,"listed":%d,"tag":%d`, s.stamp.mod, s.stamp.tag)
 	}
 	if r.decodes {
@@ -187,6 +198,9 @@ func (r *reader) position(s *split) []byte {
 	}
 	if id := cmp.Or(s.of, s.id); id.Born != 0 {
 		text += fmt.Sprintf(`,"file":%d,"born":%d`, id.Number, id.Born)
+	}
+	if d := s.proof.handedOut.with(s.proof.ofHead); d.n > 0 {
+		text += fmt.Sprintf(`,"digested":%d,"digest":%d`, d.n, d.sum)
 	}
 	return fmt.Appendf(nil, `{"next":%d,"size":%d,"line":%d%s}`, next, s.size, s.line+1, text)
 }

@@ -88,11 +88,13 @@ func (v *visit) openSame() (textfile.File, error) {
 	return nil, errRenamed
 }
 
-// names returns the names that files of a checkpoint have now, by those that they had. It also tells which subtask
-// reads them: that goes by the old name.
-func (r *reader) names(states []dataflow.SplitState) map[string]string {
-	missing, now := map[samefile.ID]string{}, map[string]string{}
-	for _, st := range states {
+// names returns the name that the file of each state has now, or "" if it is gone and the file of another state has its
+// name. Two states can have the same name, if one subtask had noticed a rename and the other had not. It also tells
+// which subtask reads the files: that goes by the old name.
+func (r *reader) names(states []dataflow.SplitState) []string {
+	names, missing, taken := make([]string, len(states)), map[samefile.ID]int{}, map[string]bool{}
+	for n, st := range states {
+		names[n] = st.Split
 		var p position
 		if json.Unmarshal(st.Position, &p) != nil || p.id() == (samefile.ID{}) {
 			continue
@@ -102,33 +104,32 @@ func (r *reader) names(states []dataflow.SplitState) map[string]string {
 				r.claims.Take(p.id(), samefile.Claim{Index: i, Path: st.Split})
 			}
 		}
-		if r.idOf(st.Split) != p.id() {
-			missing[p.id()] = st.Split
+		if r.idOf(st.Split) == p.id() {
+			taken[st.Split] = true
+		} else {
+			missing[p.id()] = n
 		}
 	}
 	if len(missing) == 0 {
-		return now
+		return names
 	}
 	files, err := r.disk.Find(r.path)
 	if err != nil {
-		return now // list tells it
+		return names // list tells it
 	}
 	for _, f := range files {
-		if was, ok := missing[r.idOf(f.name)]; ok && r.wanted(f) {
-			now[was] = f.name
+		id := r.idOf(f.name)
+		if n, ok := missing[id]; ok && r.wanted(f) {
+			names[n], taken[f.name] = f.name, true
+			delete(missing, id)
 		}
 	}
-	return now
-}
-
-// overwritten tells whether another file of the checkpoint has this name now.
-func overwritten(names map[string]string, path string) bool {
-	for _, now := range names {
-		if now == path {
-			return true
+	for _, n := range missing {
+		if taken[names[n]] {
+			names[n] = ""
 		}
 	}
-	return false
+	return names
 }
 
 func (p position) id() samefile.ID { return samefile.ID{Number: p.File, Born: p.Born} }

@@ -104,6 +104,26 @@ func TestRenamedFiles(t *testing.T) {
 	}
 }
 
+// Two subtasks can store one name for two files, if only one of them has noticed that the files were renamed.
+func TestRestoreOfTwoFilesWithOneName(t *testing.T) {
+	s, dir := newStage(t), land(t, "a", "the other")
+	env := s.envAt("local", dir)
+	w := s.watch(env, nil)
+	w.after(0)
+	states := w.r.Snapshot()
+	check(t, w.r.Close())
+	if w.r.splits[0].id.Born == 0 {
+		testenv.NotApplicable(t, "this file system does not tell when a file was made")
+	}
+	check(t, errors.Join(os.Rename(dir+"/a", dir+"/b"), os.Rename(dir+"/the other", dir+"/a")))
+	states[1].Split = dir + "/a"
+	grow(t, dir+"/a", "1\n")
+	grow(t, dir+"/b", "2\n")
+	if got := s.watch(env, states).after(0); got != "1 2" {
+		t.Errorf("got %q", got)
+	}
+}
+
 // rotate renames a.log to b.log, and writes a shorter a.log.
 func rotate(t *testing.T, dir string) {
 	t.Helper()

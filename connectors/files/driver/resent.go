@@ -22,43 +22,35 @@ func stampOf(info fs.FileInfo) stamp {
 	return s
 }
 
-// overwrites reports whether a file was written without growing. An earlier time does not count, because uploaders
-// restore the original time at the end, and FTP lists old files without their time of day.
+// equal reports whether two stamps are of the same content, as far as a listing can tell.
+func (s stamp) equal(old stamp) bool {
+	return s.size == old.size && s.tag == old.tag && (s.tag != 0 || s.mod == old.mod)
+}
+
+// overwrites reports whether a file was written without changing its size. An earlier time does not count, because
+// uploaders restore the original time at the end, and FTP lists old files without their time of day.
 func (s stamp) overwrites(old stamp) bool {
-	if s.size != old.size {
-		return s.size < old.size
+	if s.size != old.size || s.size == 0 {
+		return false
 	}
-	return s.size > 0 && (old.mod != 0 && s.mod > old.mod || old.tag != 0 && s.tag != old.tag)
+	if old.tag != 0 {
+		return s.tag != old.tag
+	}
+	return old.mod != 0 && s.mod > old.mod
 }
 
-// compareStamp reports a file that was sent again under its name, with after: keep. The caller holds mu.
-func (r *reader) compareStamp(s *split, now stamp, replaced bool) {
-	resent := false
-	switch {
-	case now.size > s.size: // a visit compares its content
-	case s.resent:
-		resent = now.overwrites(s.stamp) || now.size > s.stamp.size
-	default: // one listing with a smaller size may be older than the last visit
-		resent = now.overwrites(s.stamp) || replaced || now == s.stamp && now.size < s.size
+// wholeNeedsVisit is needsVisit for a whole file. Its record stands for one version, so the next version gets another.
+func (r *reader) wholeNeedsVisit(s *split, now stamp, replaced bool) bool {
+	if !replaced && !now.overwrites(s.stamp) && (now.size == s.size || now == s.stamp) {
+		return false
 	}
-	if resent && now.size == s.size {
-		if writing, _ := r.disk.Writing(s.path); writing { // an append changes the time before the size
-			return
-		}
-	}
-	s.stamp = now
-	if resent {
-		r.reportResent(s)
-	}
+	s.proof.changed, s.stamp = true, now
+	return true
 }
 
-// reportResent counts and logs a file that was overwritten after it was read. The caller holds mu.
+// reportResent counts and logs a file that is read again from its start. The caller holds mu.
 func (r *reader) reportResent(s *split) {
-	s.resent, s.overwritten = true, true
-	outcome := "is read again from its start"
-	if r.after == afterKeep {
-		outcome = "is not read again: send new content under a new name, or set after"
-	}
-	r.env.Log.Warn("files source: a file was overwritten after it was read, and "+outcome, "path", s.path)
+	s.overwritten = true
+	r.env.Log.Warn("files source: a file was overwritten after it was read, and is read again from its start", "path", s.path)
 	r.env.Count(filesdecl.ResentFiles, 1)
 }

@@ -75,5 +75,5 @@ func (r *reader) skips(h *chunk, lines int64, record []byte) bool {
 
 // skip is spi.Env.Skip, which logs the record unless that is of an erased person.
 func (r *reader) skip(h *chunk, first, last int64, record []byte) bool {
-	return r.env.Skip(h.path, first, last, r.filter.Loggable(h.recordAt(first), record))
+	return r.env.Skip(h.path, first, last, r.filter.Loggable(h.recordAt(first, h.at), record))
 }

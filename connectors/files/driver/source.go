@@ -182,7 +182,7 @@ func (s Source) open(ctx context.Context, env spi.Env, restored []dataflow.Split
 	if err != nil {
 		return nil, err
 	}
-	r.filter = erasures.Filter(r.hasCut)
+	r.filter = erasures.Filter(r.takeCut)
 	r.unopened = map[string]failedOpens{}
 	r.changed = sync.NewCond(&r.mu)
 	r.claims = samefile.Join(env)
@@ -300,7 +300,8 @@ type split struct {
 	of      samefile.ID // the file that next counts in, where another one may take its place; zero: id
 
 	listed uint64 // inode number in the listing that size is from; 0: unknown
-	stamp  stamp  // in the last listing
+	stamp  stamp  // in the last listing; of a kept file, in the last one before a visit
+	proof  proof
 
 	from     int64 // offset up to which records were queued
 	fromLine int64
@@ -312,10 +313,9 @@ type split struct {
 	pending  bool          // something behind from was not read: it may not be whole
 	since    time.Duration // when size was found
 	rest     time.Duration // with pending: how long the file must keep its size before its end counts
-	resent   bool          // it was reported as overwritten
 	vanished bool          // it was reported as removed while pending
 
-	overwritten bool // as resent, but also before a restore
+	overwritten bool // it no longer has all records that were read from it
 }
 
 // A reader is the spi.Reader of one subtask.
@@ -324,6 +324,7 @@ type reader struct {
 	rescuer      *jsonRescuer   // nil without rescuedOption, and for CSV
 	stamps       bool           // see stampsOption
 	filter       *erased.Filter // nil without erasures
+	cuts         []erasure.Cut  // of the filter
 
 	lend func(lines []byte, reuse func()) // the job's spi.Hook.Lend, or nil
 
@@ -456,19 +457,22 @@ func (r *reader) again(s, f *split) {
 		return
 	}
 	size, replaced := f.size, f.id.Number != s.id.Number && r.replaced(s.path, s.id)
-	if r.after == afterKeep {
-		r.compareStamp(s, f.stamp, replaced)
-	}
 	rested := s.pending && r.clock.Monotonic()-s.since >= max(s.rest, 2*r.watch)
 	if rested {
 		now, _ := r.disk.Writing(s.path)
 		rested = !now
 	}
-	if size == s.size && !rested && (!replaced || r.after == afterKeep) || size < s.size && r.after == afterKeep {
+	final := size == s.size
+	if r.after == afterKeep {
+		if !r.needsVisit(s, f.stamp, replaced, rested) {
+			return
+		}
+		final = final && rested
+	} else if final && !rested && !replaced {
 		return
 	}
 	s.queued, s.done, s.again = true, false, true
-	r.todo = append(r.todo, task{split: s, final: size == s.size})
+	r.todo = append(r.todo, task{split: s, final: final})
 }
 
 // look finds new files and new lines until the reader closes.

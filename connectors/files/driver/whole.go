@@ -36,8 +36,11 @@ func (v *visit) whole() error {
 		return err
 	}
 	v.size, v.mod, v.at, v.line = info.Size(), info.ModTime().UnixNano(), s.from, s.fromLine
-	if s.from > 0 && v.after == afterKeep {
-		return v.rewritten()
+	if v.after == afterKeep && v.takeVersion(info) {
+		return v.anew()
+	}
+	if v.after == afterKeep && s.from > 0 {
+		return v.leave(v.size, false)
 	}
 	rest := fresh
 	if v.watch > 0 {
@@ -73,6 +76,19 @@ func (v *visit) whole() error {
 		return err
 	}
 	return v.leave(v.size, false)
+}
+
+// takeVersion notes which version of a kept file the visit has found, and reports whether an earlier one was read.
+func (v *visit) takeVersion(info fs.FileInfo) (again bool) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	s := v.split
+	v.takeFile(v.idOf(v.path))
+	if baseOf(v.disk) == "" { // a server may list another time
+		s.stamp = stampOf(info)
+	}
+	again, s.proof.changed = s.proof.changed && s.from > 0, false
+	return again
 }
 
 // pathOf returns the file that a row stands for. What the columns of a flow's row say does not count:

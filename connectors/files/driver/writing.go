@@ -87,7 +87,8 @@ func (v *visit) identify(opened textfile.File) (other bool, err error) {
 		return false, nil
 	}
 	s := v.split
-	if !v.succeeds(samefile.OfOpen(f)) {
+	v.opened = samefile.OfOpen(f)
+	if !v.succeeds(v.opened) {
 		return false, nil
 	}
 	info, err := f.Stat()
