@@ -37,11 +37,23 @@ func (c *compiler) readErrors() {
 		c.readQueueFailover()
 		policy.Action, policy.Queue = plan.DeadLetter, c.queue.connector()
 		for _, s := range c.sources {
-			if s.input.WholeFiles && s.settings.Text("after") == "delete" {
-				c.warn(n, "%s also deletes a file that a step rejects, and its dead letter lacks the content: use after: move, or leave errors out", s.name)
-			}
+			c.checkKeepsRejectedFiles(n, s)
 		}
 	}
+}
+
+// checkKeepsRejectedFiles refuses a source that would delete the only copy of a rejected file. It cannot spare that one,
+// because it deletes after a checkpoint, and does not learn what the steps did with each record.
+func (c *compiler) checkKeepsRejectedFiles(queue *yaml.Node, s *source) {
+	if !s.input.WholeFiles || s.settings.Text("after") != "delete" {
+		return
+	}
+	report := c.at
+	if c.flow.stored { // it has been running, and must go on
+		report = c.warn
+	}
+	report(queue, "%s would also delete a file that a step rejects, and its dead letter lacks the content: "+
+		"use after: move or after: rename, or leave errors out", s.name)
 }
 
 func (c *compiler) openQueue(s *sink) {

@@ -75,13 +75,10 @@ func TestSinkWithoutEventTime(t *testing.T) {
 }
 
 func TestDeadLettersOfDeletedFiles(t *testing.T) {
-	for after, want := range map[string]int{"delete": 1, "rename": 0} {
-		f, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {files: {path: in, as: whole, after: "+after+"}}\nsink: {files: {path: out, as: whole}}\nerrors: {files: bad}"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		if len(f.Warnings()) != want {
-			t.Errorf("after: %s has the warnings %v, want %d", after, f.Warnings(), want)
+	for after, want := range map[string]bool{"delete": true, "rename": false} {
+		_, err := Parse(builtin.Connectors(), "f.yaml", []byte("flow: f\nsource: {files: {path: in, as: whole, after: "+after+"}}\nsink: {files: {path: out, as: whole}}\nerrors: {files: bad}"))
+		if (err != nil) != want || want && !strings.Contains(err.Error(), "use after: move") {
+			t.Errorf("after: %s: got %v", after, err)
 		}
 	}
 }
