@@ -20,9 +20,10 @@
 //     answer 100 pages later. If it refuses that page, the source warns. If these are the first three pages, the job
 //     fails, because the server probably ignores the parameter. With offset it always fails.
 //
-// A body that lacks the list of items is an empty page, such as {"kind": "list"}. The exception is a body with another
-// list, a sentence or an unsuccessful status that the last page with items did not have. That is not a page unless you
-// set items_optional. A message such as No more results also marks an empty page.
+// A body that lacks the list of items is an empty page, such as {"kind": "list"}. The exceptions are a last page before
+// any response has had items, and a body with another list, a sentence or an unsuccessful status that the last page with
+// items did not have. Those are not pages unless you set items_optional. A message such as No more results also marks
+// an empty page.
 //
 // A body is not a page if it has no items and reports an error in error, errors, ok, success or status, or says
 // "has_more": true and next finds nothing. A body without items is also not a page if its code or status is an HTTP

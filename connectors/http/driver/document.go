@@ -64,7 +64,7 @@ func (p *poller) checkDocument(got *page) error {
 	case lastPage && more:
 		return &errorPage{fmt.Sprintf("the response announces more pages, but next, %s, finds none: correct next", p.config.next), got.body}
 	case p.items == nil || len(got.items) > 0:
-		p.full = fullPage{got.status, object}
+		p.full, p.noItemsYet = fullPage{got.status, object}, false
 		return nil
 	}
 	if hasErrorCode(got.doc) {

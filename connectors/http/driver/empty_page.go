@@ -90,16 +90,9 @@ func isEnvelope(doc any, full map[string]any) bool {
 	return ok
 }
 
-// omitsList reports whether a response without the list of items is an empty page. It warns once if no response has
-// had items yet, because the path may be wrong.
+// omitsList reports whether a response without the list of items is an empty page. Until a response has had items, the
+// path may be wrong, so only a page that leads to another one can be.
 func (p *poller) omitsList(got *page) bool {
-	if !isEnvelope(got.doc, p.full.members) {
-		return false
-	}
-	if p.full.status == 0 && !p.warnedOfList {
-		p.warnedOfList = true
-		p.env.Log.Warn("http source: a response without the list of items is taken for an empty page: "+
-			"check items, or set items_optional if the server omits an empty list", "items", p.items.String())
-	}
-	return true
+	leadsOn := p.config.next != nil && !isEmpty(first(p.config.next.Select(got.doc)))
+	return (!p.noItemsYet || leadsOn) && isEnvelope(got.doc, p.full.members)
 }

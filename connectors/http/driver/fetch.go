@@ -36,8 +36,8 @@ type poller struct {
 
 	visited map[[sha256.Size]byte]bool // hashes of the addresses that this poll has read
 
-	full         fullPage
-	warnedOfList bool
+	full       fullPage
+	noItemsYet bool // as in a position
 }
 
 // A page is what a server answered.
@@ -57,6 +57,7 @@ type page struct {
 
 func newPoller(r *reader) (*poller, error) {
 	p := &poller{reader: r, limit: r.Size("max_bytes"), known: r.at.Tick != 0, visited: map[[sha256.Size]byte]bool{}}
+	p.noItemsYet = p.items != nil && (r.at.Tick == 0 || r.at.NoItemsYet)
 	p.client = &http.Client{Timeout: r.Span("timeout"), Transport: http.DefaultTransport.(*http.Transport).Clone(), CheckRedirect: webclient.CheckRedirect}
 	p.tokens = tokensOf(r.Set)
 	if r.incremental != nil {

@@ -132,6 +132,7 @@ type cursorState struct {
 	Began      time.Time   `json:"began,omitzero"`       // on the server's clock; zero until the first page is read
 	Inherited  int         `json:"inherited,omitempty"`  // how many of Seen are from earlier polls
 	Unfiltered bool        `json:"unfiltered,omitempty"` // a whole page lay below Asked, so each restart of the count would read it again
+	Stride     int64       `json:"stride,omitempty"`     // by which the page's counter has grown, while all records are in order
 }
 
 type seenRecord struct {

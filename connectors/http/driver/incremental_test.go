@@ -104,14 +104,14 @@ func TestIncrementalLosesNothing(t *testing.T) {
 		by                         httpdecl.Increment
 		exclusive, noDate, control bool
 	}{
-		"by ID":                    {order: byID},
-		"newest first":             {order: newest},
-		"oldest first":             {order: oldest, by: httpdecl.Increment{Ascending: true}},
-		"ties at the cursor":       {order: newest, noDate: true},
-		"exclusive":                {order: oldest, by: httpdecl.Increment{Ascending: true, Lookback: "1s"}, exclusive: true, noDate: true},
-		"control: no server time":  {order: byID, noDate: true, control: true},
-		"control: shifted offsets": {order: oldest, control: true},
-		"control: no lookback":     {order: newest, exclusive: true, noDate: true, control: true},
+		"by ID":                      {order: byID},
+		"newest first":               {order: newest},
+		"oldest first":               {order: oldest, by: httpdecl.Increment{Ascending: true}},
+		"oldest first, not declared": {order: oldest},
+		"ties at the cursor":         {order: newest, noDate: true},
+		"exclusive":                  {order: oldest, by: httpdecl.Increment{Ascending: true, Lookback: "1s"}, exclusive: true, noDate: true},
+		"control: no server time":    {order: byID, noDate: true, control: true},
+		"control: no lookback":       {order: newest, exclusive: true, noDate: true, control: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			allLost := 0
@@ -136,6 +136,26 @@ func TestIncrementalLosesNothing(t *testing.T) {
 				t.Errorf("%d tickets are lost", allLost)
 			}
 		})
+	}
+}
+
+// Whether any response has had items is remembered across a restore.
+func TestOmittedListAfterARestore(t *testing.T) {
+	for first, fails := range map[string]bool{`{"data":[{"id":1}]}`: false, `{}`: true} {
+		s := newStage(t, func(n int, w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprint(w, []string{first, `{"kind":"list"}`}[min(n, 1)])
+		})
+		how := optionList{httpdecl.Items("$.data[*]")}
+		_, state, err := pollWithRestores[ticket](s, nil, all, how)
+		var at position
+		if err != nil || json.Unmarshal(state[0].Position, &at) != nil {
+			t.Fatal(err, state)
+		}
+		at.Page = s.URL // makes another request due
+		state[0].Position = []byte(batchtest.JSON(at))
+		if _, _, err := pollWithRestores[ticket](s, state, all, how); (err != nil) != fails {
+			t.Errorf("after %s: got %v", first, err)
+		}
 	}
 }
 

@@ -65,6 +65,8 @@ func TestEndOfPages(t *testing.T) {
 		{"nested error", number, []string{page(1, ""), `{"meta":{"code":429}}`}, "A1", "429"},
 		{"record of a failure", httpdecl.Items("$"), []string{`{"sku":"A1","cents":100,"status":"failed"}`}, "A1", ""},
 		{"mistyped items", number, []string{`{"rows":[1]}`}, "", "correct items"},
+		{"items never seen", number, []string{`{"kind":"list","rows":{"A1":{"cents":1}}}`}, "", "correct items"},
+		{"items never seen on any page", cursor, []string{`{"kind":"list","next":"x"}`, `{"kind":"list"}`}, "", "correct items"},
 		{"optional items", httpdecl.ItemsOptional(), []string{`{"kind":"list"}`}, "", ""},
 		{"error despite optional items", httpdecl.ItemsOptional(), []string{`{"error":"denied"}`}, "", "denied"},
 		{"error object for an array", httpdecl.Items("$[*]"), []string{`{"error":{"sku":"A0"}}`}, "", "reports an error"},

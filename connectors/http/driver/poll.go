@@ -90,7 +90,13 @@ func (p *poller) page(at position) (*answer, error) {
 	if err == nil && got.fault == nil {
 		repeated, err = p.repeatsLastPage(at, got)
 	}
+	var slipped [][]byte
+	ordered := err == nil && got.fault == nil && !repeated && p.mayHaveShifted(at, got)
+	if ordered {
+		slipped, err = p.slipped(at)
+	}
 	a := &answer{tick: at.Tick, url: p.conceal(at.Page), after: position{Tick: at.Tick, Tag: at.Tag, Modified: at.Modified, Digests: at.Digests, Cursor: at.Cursor}}
+	a.after.NoItemsYet, a.after.Cursor.Stride = p.noItemsYet, 0
 	if err == nil && got.fault != nil && p.paged() {
 		err = &gaveUp{fmt.Errorf("%s: %w (%.200q); the pages after it are not read", at.Page, got.fault, got.body)}
 	}
@@ -107,12 +113,15 @@ func (p *poller) page(at position) (*answer, error) {
 		a.items, a.fault = [][]byte{got.body}, got.fault
 		return a, nil
 	}
-	a.items = got.items
+	a.items = append(slipped, got.items...)
 	if !p.paged() {
 		a.after.Tag, a.after.Modified = got.header.Get("ETag"), got.header.Get("Last-Modified")
 	}
 	if err := p.turnPage(at, got, &a.after); err != nil {
 		return nil, err
+	}
+	if ordered && a.after.Later {
+		a.after.Cursor.Stride = a.after.Number - at.Number
 	}
 	if p.paged() && p.Switch("only_changed") {
 		a.skipUnchanged(at)

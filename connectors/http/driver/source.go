@@ -213,6 +213,8 @@ type position struct {
 	More     bool   `json:"more,omitempty"`     // the page before announced Page, where pages are counted
 	Rest     *rest  `json:"rest,omitempty"`
 
+	NoItemsYet bool `json:"no_items_yet,omitempty"` // no response has had any, so their path may be wrong
+
 	Token  json.RawMessage `json:"token,omitempty"` // the page cursor that goes into the body of the request for Page
 	Cursor cursorState     `json:"cursor,omitzero"`
 
