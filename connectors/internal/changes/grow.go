@@ -21,6 +21,8 @@ type growth struct {
 	time    bool   // it has times
 	warned  bool   // of rows with null in the column
 	literal func(text string) string
+	key     []int  // the places of the table's key; nil for a query
+	text    []byte // scratch of sumOf
 }
 
 // underWay is how long rows may need that get a time which was over already: it may have whole seconds alone, or come from the
@@ -74,6 +76,7 @@ func (r *Reader) growth(ctx context.Context, s Session) (*growth, error) {
 	if r.Query == "" {
 		known := r.Relations[0]
 		g.rel = &Relation{Table: &Table{Name: known.Name}, SQL: known.SQL, Attributes: known.Attributes}
+		g.key = known.Key
 	}
 	var columns []Column
 	if err := s.Query(ctx, "SELECT "+g.rel.list()+" FROM "+g.rel.SQL+" LIMIT 0", func(c []Column) { columns = c }, func([][]byte) error { return nil }); err != nil {
@@ -160,10 +163,16 @@ func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
 		if to != "" {
 			r.At.After = &to
 		}
+		if err := r.readTies(ctx, s, g, false); err != nil {
+			return err
+		}
 		return r.Hand(0, "", false)
 	}
-	if err != nil || to == "" || r.At.After != nil && *r.At.After == to {
+	if err != nil || to == "" {
 		return err
+	}
+	if r.At.After != nil && *r.At.After == to {
+		return r.readTies(ctx, s, g, false)
 	}
 	if g.time {
 		if err := clock.Sleep(ctx, r.Clock, underWay); err != nil {
@@ -171,6 +180,9 @@ func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
 		}
 	}
 	clause, err := r.Server.Settle(ctx, s)
+	if err == nil {
+		err = r.readTies(ctx, s, g, true)
+	}
 	if err != nil {
 		return err
 	}
@@ -178,13 +190,13 @@ func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
 	if r.At.After != nil {
 		sql += fmt.Sprintf(" AND %s > %s", g.column, g.literal(*r.At.After))
 	}
-	at, last := Moment{Micros: r.Env.Now()}, ""
+	at, last, ties := Moment{Micros: r.Env.Now()}, "", g.noTies()
 	values := make([]Value, len(g.rel.Columns))
 	if err := s.Query(ctx, sql+" ORDER BY "+g.column+clause, nil, func(texts [][]byte) error {
+		same := string(texts[g.at]) == last // these rows belong together
 		if r.Rows.Full() {
-			same := string(texts[g.at]) == last // these rows belong together
 			if after := last; !same {
-				r.At.After = &after
+				r.At.After, r.At.Ties = &after, g.stored(ties)
 			}
 			r.torn = same
 			if err := r.Hand(at.Micros, g.rel.Name, same); err != nil {
@@ -194,11 +206,17 @@ func (r *Reader) grown(ctx context.Context, s Session, g *growth) error {
 		for i, text := range texts {
 			values[i] = Value{Text: text}
 		}
-		last = string(texts[g.at])
+		if !same {
+			last, ties.Rows, ties.Sums = string(texts[g.at]), 0, ties.Sums[:0]
+		}
+		g.addTie(&ties, texts)
 		return r.Rows.Add(g.rel.Table, Insert, at, values)
 	}); err != nil {
 		return err
 	}
-	r.At.After, r.torn = &to, false
+	r.At.After, r.At.Ties, r.torn = &to, nil, false
+	if last == to { // else its rows are gone, or spell it in another way, and the next poll finds out
+		r.At.Ties = g.stored(ties)
+	}
 	return r.Hand(at.Micros, g.rel.Name, false)
 }

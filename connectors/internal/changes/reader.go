@@ -113,6 +113,7 @@ type Place struct {
 	Parts  []Part            `json:"parts,omitempty"`  // of copies that the log has not come behind
 	Until  string            `json:"until,omitempty"`  // before the log is here, what was copied is no state of the database
 	After  *string           `json:"after,omitempty"`  // the growing column's value in the last row
+	Ties   *Ties             `json:"ties,omitempty"`   // the rows with that value; nil if they are not known
 	Nulls  *int64            `json:"nulls,omitempty"`  // rows that are known to have null in that column; nil before the first poll
 	Ran    *int64            `json:"ran,omitempty"`    // when the last run of a repeated query began, in microseconds
 

@@ -21,7 +21,7 @@ func (s logServer) Settle(ctx context.Context, c changes.Session) (string, error
 	}
 	sql := fmt.Sprintf("SELECT 1 FROM %s WHERE rand() < 0 AND %s <= '%s'", table, column, mysql.Escape(newest))
 	if after := s.r.At.After; after != nil {
-		sql += fmt.Sprintf(" AND %s > '%s'", column, mysql.Escape(*after))
+		sql += fmt.Sprintf(" AND %s >= '%s'", column, mysql.Escape(*after))
 	}
 	return "", own.do(ctx, "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED", sql+" LOCK IN SHARE MODE")
 }
