@@ -42,7 +42,7 @@ func (s Source) Cut(ctx context.Context, env spi.Env) (erasure.Cut, error) {
 	for _, f := range files[:min(len(files), maxCutFiles)] {
 		now := stampOf(f.info)
 		newest = max(newest, now.mod)
-		if f.info.Mode().IsRegular() && now.size > 0 {
+		if f.info.Mode().IsRegular() {
 			ends[cutName(f.name)] = erasure.FileEnd{Modified: now.mod, Size: now.size, Sum: r.sumBefore(f.name, now.size)}
 		}
 	}
@@ -58,7 +58,7 @@ func cutName(path string) string {
 // sumBefore returns the checksum of the bytes before an offset of a local file. It is 0 if they cannot be read, and for
 // other files, which would have to be downloaded.
 func (r *reader) sumBefore(path string, offset int64) uint32 {
-	if baseOf(r.disk) != "" {
+	if baseOf(r.disk) != "" || offset == 0 {
 		return 0
 	}
 	file, err := os.Open(path)
@@ -103,6 +103,7 @@ func (v *visit) findAge() error {
 	kept, born := v.after == afterKeep && !v.repeats, v.idOf(v.path).Born/1000
 	for _, cut := range v.cuts {
 		switch end, listed := cut.Files[cutName(v.path)]; {
+		case listed && end.Size == 0:
 		case listed && end.Sum != 0 && end.Sum == v.sumBefore(v.path, end.Size):
 			v.age.parts = append(v.age.parts, end)
 		case listed && kept:
