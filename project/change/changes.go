@@ -105,6 +105,36 @@ func (p *planReport) noteCorrections(old Output) {
 	}
 }
 
+// lostBySwitch says which rows cannot be computed again if a view leaves an input for another one outside the lake, or
+// returns "". Nothing suggests that the new input has the old records, as a table that they were stored in would.
+func (p *planPair) lostBySwitch(o Output, old *Output) string {
+	if old == nil {
+		return ""
+	}
+	now, was := Only(p.next, o.Node), Only(p.previous.Plan, old.Node)
+	switches := slices.ContainsFunc(now.Nodes, func(n *plan.Node) bool {
+		return IsScan(n) && LakeTableOf(n.Op.(plan.Scan)) == "" && scanAmong(was.Nodes, n) == nil
+	})
+	for _, n := range was.Nodes {
+		scan, ok := n.Op.(plan.Scan)
+		// The rows of a changing table are still in that table, unless it is a topic.
+		if !ok || n.Mode != plan.Append && scan.Source.Name != "kafka" {
+			continue
+		}
+		leaves := switches
+		if next := scanAmong(now.Nodes, n); next != nil { // it may lack one of several topics
+			leaves = shared(scan.Datasets, next.Op.(plan.Scan).Datasets) < len(scan.Datasets)
+		}
+		if !leaves {
+			continue
+		}
+		if lost := p.lostOf(n, !NeedsHistory(was, n)); lost != "" {
+			return "its rows cannot be computed again from its former input " + optimize.BaseName(n.Name) + ": " + lost
+		}
+	}
+	return ""
+}
+
 // noteLeftInputs warns if a view is replaced that no longer reads an input which has lost records.
 func (p *planReport) noteLeftInputs(o, old Output) {
 	now := Only(p.next, o.Node).Nodes
@@ -112,7 +142,7 @@ func (p *planReport) noteLeftInputs(o, old Output) {
 		if !IsScan(n) || n.Mode != plan.Append || scanAmong(now, n) != nil {
 			continue
 		}
-		table, lost := optimize.BaseName(n.Name), p.lostOf(n)
+		table, lost := optimize.BaseName(n.Name), p.lostOf(n, false)
 		if lost != "" {
 			p.note("its old rows are replaced, and cannot be computed again from its former input %s: %s; "+
 				"copy the table first to keep them", table, lost)

@@ -72,7 +72,7 @@ func (p *planPair) addRemovedFlows(r *replay, o Output, old *Output) {
 		if !IsScan(n) || n.Mode != plan.Append {
 			continue
 		}
-		table, lost := optimize.BaseName(n.Name), p.lostOf(n)
+		table, lost := optimize.BaseName(n.Name), p.lostOf(n, false)
 		if lost != "" {
 			r.gap = cmp.Or(r.gap, "it has rows of "+table+", which cannot be replayed: "+lost)
 			for i := range r.reads { // their records are mixed with those

@@ -122,9 +122,9 @@ func (p *planPair) ask(q Question) Answer {
 	return a
 }
 
-// lostOf returns which records that a scan of the previous plan has read are gone, or "".
-func (p *planPair) lostOf(scan *plan.Node) string {
+// lostOf returns which records that a scan of the previous plan has read are gone, or "". byKey is as in Reread.
+func (p *planPair) lostOf(scan *plan.Node, byKey bool) string {
 	reader := p.previous.readerOf(scan.Name)
-	read := Reread{Scan: reader, Table: optimize.BaseName(scan.Name), Twin: reader, Replaces: reader}
+	read := Reread{Scan: reader, Table: optimize.BaseName(scan.Name), Twin: reader, Replaces: reader, ByKey: byKey}
 	return p.ask(Question{Kind: WhatIsLost, Scan: read}).Lost
 }

@@ -138,6 +138,16 @@ func (p *planner) recompute(o Output, old *Output, why string, usable bool) {
 			return
 		}
 		p.notePin(o)
+	case r.gap == "" && p.lostBySwitch(o, old) != "":
+		lost := p.lostBySwitch(o, old)
+		p.take(model.WayLoseHistory, why+", and "+lost)
+		p.change.Loses = append(p.change.Loses, "its old rows are deleted, also for its readers, and "+lost)
+		if !named {
+			p.refuse("%s would lose rows for good, because %s: keep reading that input too, write the new result under "+
+				"another name, or accept the loss with --lose-history %[1]s", o.Table, p.change.Why)
+			return
+		}
+		p.notePin(o)
 	case r.gap == "" && r.atEnd != "": // an input that it has read before would have a gap
 		p.take(model.WayRebuild, why+", and its new input "+r.atEnd+" starts at its end")
 		p.note("its old rows are replaced, and it gets none of the records that %s has now: "+

@@ -175,10 +175,30 @@ func TestOtherSourceTables(t *testing.T) {
 	if u, err := next.Upgrade(before, change.Facts{Observer: expiredInputs}); err != nil || waysOf(u) != "keep" {
 		t.Errorf("another name: %v, %v", u.Changes, err)
 	}
-	next = compile(t, strings.Replace(tables, "= 'orders'", "= 'south'", 1)+counts)
-	u, err := next.Upgrade(before, change.Facts{Observer: change.Observer{Lost: func(change.Reread) string { return "7 are deleted" }}})
-	if err != nil || !strings.Contains(fmt.Sprint(u.Changes), "former input orders: 7 are deleted") ||
-		!u.Changes[0].Pinned {
-		t.Errorf("another topic: %v, %v", u.Changes, err)
+}
+
+func TestLeavingATopicThatHasLostRecordsNeedsConsent(t *testing.T) {
+	const events, keyed = "'connector' = 'kafka'", "'connector' = 'upsert-kafka', 'key.format' = 'json'"
+	version := func(connector, topics string) *Job {
+		key := map[string]string{keyed: " PRIMARY KEY"}[connector]
+		return compile(t, fmt.Sprintf("CREATE TABLE s (id INT%s) WITH (%s, 'topic' = '%s');", key, connector, topics)+
+			"CREATE MATERIALIZED VIEW v AS SELECT id FROM s")
+	}
+	expired := change.Observer{Lost: func(change.Reread) string { return "7 are deleted" }}
+	for _, tt := range []struct{ connector, from, to string }{
+		{events, "north", "south"}, {keyed, "north", "south"}, {events, "north;east", "south;east"},
+	} {
+		before, next := version(tt.connector, tt.from), version(tt.connector, tt.to)
+		if u, err := next.Upgrade(before, change.Facts{}); err != nil || waysOf(u) != "rebuild" {
+			t.Errorf("%v, with all records: %v, %v", tt, u.Changes, err)
+		}
+		_, err := next.Upgrade(before, change.Facts{Observer: expired, Force: true})
+		if got := fmt.Sprint(err); !strings.Contains(got, "former input s: 7 are deleted") || !strings.Contains(got, "--lose-history v") {
+			t.Errorf("%v, without consent: %v", tt, err)
+		}
+		u, err := next.Upgrade(before, change.Facts{Observer: expired, LoseHistory: []string{"v"}})
+		if err != nil || waysOf(u) != "lose_history" || !u.Changes[0].Pinned {
+			t.Errorf("%v, with consent: %v, %v", tt, u.Changes, err)
+		}
 	}
 }
