@@ -11,6 +11,8 @@ import (
 	"github.com/weirstream/weir/formats/avro"
 	"github.com/weirstream/weir/formats/debezium"
 	"github.com/weirstream/weir/formats/record"
+	"github.com/weirstream/weir/formats/sqlformat"
+	"github.com/weirstream/weir/stream/spi"
 )
 
 // PositionField is the column that Scan.Positions adds. PositionOf reads it.
@@ -36,6 +38,21 @@ func (d *decoded) addPositions(r *spec.Record, source []byte, truncates bool) {
 
 // readsEvents reports whether the records are whole change events. The driver of a flow yields only their newest rows.
 func (s *Scan) readsEvents() bool { return s.Format != nil && s.Format.Name == record.Debezium }
+
+// appliesTombstones reports whether the records are Debezium's events, which are applied by key.
+func (s *Scan) appliesTombstones() bool {
+	byKey := s.readsEvents() && s.ByKey || s.Input.Debezium && s.Changes
+	return byKey && s.Input.Source.Keyed && !s.Events && !s.Test
+}
+
+// appendKey is the function of the spec.TombstoneHook.
+func (s *Scan) appendKey(dst []byte, p spi.Pointer) []byte {
+	key := (*spec.Record)(p).Key
+	if s.KeyFormat != nil {
+		key, _ = sqlformat.ObjectOf(s.KeyFormat, key) // the driver refuses all but an object
+	}
+	return append(dst, key...)
+}
 
 // debeziumColumns returns nil unless the records come from Debezium.
 func (s *Scan) debeziumColumns(schema *column.Schema) (*debezium.Columns, avro.Dialect) {
@@ -90,7 +107,7 @@ func (d *decoder[T]) readEvent(rec *T, i int, out *decoded) error {
 		changes, err = e.AppendChanges(changes, d.scan.ByKey)
 	}
 	var source []byte
-	if err == nil && d.scan.ByKey && slices.ContainsFunc(d.scan.Input.Metadata, readsSource) {
+	if err == nil && d.scan.ByKey && (d.scan.Orders || slices.ContainsFunc(d.scan.Input.Metadata, readsSource)) {
 		source = slices.Clone(e.Source())
 	}
 	for k := 0; k < len(changes) && err == nil; k++ {

@@ -11,6 +11,7 @@ import (
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/deltalake/column"
 	"github.com/weirstream/weir/formats/cell"
+	"github.com/weirstream/weir/formats/debezium"
 	"github.com/weirstream/weir/formats/record"
 )
 
@@ -56,7 +57,7 @@ type decoded struct {
 type change struct {
 	record int
 	kind   dataflow.ChangeKind
-	source []byte // as in spec.ChangeSourceHeader; nil unless metadata needs it
+	source []byte // as in spec.ChangeSourceHeader; nil unless metadata or Scan.Orders needs it
 }
 
 // describe returns the record r in scratch, with what only its decoded event says.
@@ -129,6 +130,19 @@ func (f form[T]) convert(s *Scan, records []T) (decoded, error) {
 	}
 	d.batch.Schema = s.Schema
 	return d, nil
+}
+
+// setOrders sets the Order of the origins of decoded records.
+func (f form[T]) setOrders(d decoded, records []T, origins []record.Origin) {
+	var scratch spec.Record
+	for row, i := range d.accepted() {
+		r := f.describe(&records[i], &scratch)
+		source := r.Header(spec.ChangeSourceHeader)
+		if d.changes != nil {
+			source = d.changes[row].source
+		}
+		origins[i].Order = string(debezium.OrderOf(source, r.Split, r.Time))
+	}
 }
 
 // decodedSchema returns what a decoder reads from records. In the place of a metadata column it has one that takes any

@@ -50,6 +50,8 @@ type Scan struct {
 	Events bool
 	// Positions appends PositionField to the rows of Debezium's events. A truncation is then a delete without values.
 	Positions bool
+	// Orders gives rows their Origin, with its Order.
+	Orders bool
 	// Capture, unless it is nil, is passed to the source. If it has Truncates, a truncation is an excluded delete without
 	// values.
 	Capture *spec.Capture
@@ -108,7 +110,7 @@ var NoTime = time.UnixMicro(1)
 
 // Read adds the operators name and name+" fields" to a graph and returns the rows.
 func (s *Scan) Read(g *stream.Graph, name string) stream.Stream[record.Row] {
-	located := s.Provenance || s.Input.WholeFiles
+	located := s.Provenance || s.Orders || s.Input.WholeFiles
 	switch {
 	case s.Test:
 		return read(s, g, name, testForm)
@@ -132,6 +134,9 @@ func read[T any](s *Scan, g *stream.Graph, name string, formOf func(*Scan) form[
 		if s.Changes {
 			source.Hooks[0].Name = spec.ChangesHook
 		}
+	}
+	if s.appliesTombstones() {
+		source.Hooks = append(source.Hooks, stream.Hook{Name: spec.TombstoneHook, Elem: spec.RecordType, Bytes: s.appendKey})
 	}
 	if s.Input.Source.Decodes {
 		hook, err := s.decoding().Hook(reflect.TypeFor[T]())
@@ -196,7 +201,7 @@ func (s *Scan) hookedMetadata() (names []string) {
 			names = append(names, m.Name)
 		}
 	}
-	if s.Input.Avro && s.Positions {
+	if s.Input.Avro && (s.Positions || s.Orders) {
 		names = append(names, spec.ChangeSource)
 	}
 	slices.Sort(names)
@@ -209,7 +214,7 @@ func timeOf[T any](s *Scan, t *EventTime, formOf func(*Scan) form[T]) func(T) ti
 		return formOf(s).time(t.Field)
 	}
 	narrow := *s
-	narrow.Positions, narrow.Prefilter = false, nil
+	narrow.Positions, narrow.Orders, narrow.Prefilter = false, false, nil
 	narrow.Schema, narrow.Optional = t.Reads, slices.Repeat([]bool{true}, len(t.Reads.Fields))
 	f := formOf(&narrow)
 	return func(rec T) time.Time {
@@ -272,6 +277,9 @@ func rows[T any](s *Scan, records stream.Stream[T], name string, f form[T]) stre
 				return err
 			}
 			counts.addRescued(d, out.Count)
+			if s.Orders && origins != nil && f.describe != nil {
+				f.setOrders(d, records[first:], origins[first:])
+			}
 			if d.positions != nil {
 				d.batch.Schema, d.batch.Columns = positioned, append(d.batch.Columns, d.positions)
 			}

@@ -24,6 +24,9 @@ const (
 	ChangesHook = "changes"
 	// EventsHook asks for records that are only appended. Tombstones are skipped.
 	EventsHook = "events"
+	// TombstoneHook asks a source of Debezium's events for a delete event in place of each tombstone that lacks one. Its
+	// Bytes appends the Key of a Record as a JSON object, or nothing if that cannot be read.
+	TombstoneHook = "tombstones as deletes"
 )
 
 // HasHook reports whether a source or sink has a hook.

@@ -132,6 +132,26 @@ func (d *Decoder) Parse(message Value) (e Event, err error) {
 var errNoBefore = errors.New(
 	`the change has no row in "before": give the table a PRIMARY KEY, also in the database, or give a PostgreSQL table REPLICA IDENTITY FULL`)
 
+// DeleteOf returns the event that deletes the row of a key, which is a JSON object with or without its schema.
+func DeleteOf(key []byte) (event []byte, ok bool) {
+	var m members
+	if v := (Value{JSON: key}); !v.isObject() || m.read(v) != nil {
+		return nil, false
+	}
+	if !m.schema.isObject() || !m.payload.isObject() {
+		return fmt.Appendf(nil, `{"op":"d","before":%s}`, key), true
+	}
+	// The schema of an event describes its rows under the name "after".
+	fields := []byte("[]")
+	_ = jsoncodec.EachMember(m.schema.JSON, func(name string, value []byte) { // it was read as a part of the key
+		if name == "fields" {
+			fields = value
+		}
+	})
+	const wrapped = `{"schema":{"fields":[{"field":"after","fields":%s}]},"payload":{"op":"d","before":%s}}`
+	return fmt.Appendf(nil, wrapped, fields, m.payload.JSON), true
+}
+
 // A Change is a row that an event adds or removes.
 type Change struct {
 	Row  Value

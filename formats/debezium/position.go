@@ -61,9 +61,11 @@ const sameLogWithin = time.Hour
 
 // Precedes reports whether an event has happened before one that has arrived earlier.
 func (p *Position) Precedes(arrived *Position) bool {
-	if p.get(splitPart) == arrived.get(splitPart) {
-		return false
-	}
+	return p.get(splitPart) != arrived.get(splitPart) && p.before(arrived)
+}
+
+// before is Precedes without regard to the splits.
+func (p *Position) before(arrived *Position) bool {
 	compare := func(part int) int { return cmp.Compare(p.get(part), arrived.get(part)) }
 	apart := time.Duration(p.get(timePart)-arrived.get(timePart)) * time.Millisecond
 	if p.get(offsetPart) == 0 || arrived.get(offsetPart) == 0 || apart.Abs() > sameLogWithin {

@@ -18,6 +18,8 @@ type Origin struct {
 	// Incarnation tells a topic from a deleted one of the same name, whose offsets were the same. It is 0 unless it is
 	// asked for.
 	Incarnation uint32
+	// Order is the debezium.Order of a change by key, or empty. It does not travel between processes either.
+	Order string
 
 	// Of is a record of the sample that went into a window's result, and has the next one there. It does not travel
 	// between processes.

@@ -9,7 +9,7 @@ import (
 )
 
 // Normalize turns changes by key into retractions: it keeps the row of each key, and takes that back when another row
-// replaces or deletes it. The changes of one key must arrive in their order.
+// replaces or deletes it. The changes of one key must arrive in their order, or have one in their origins.
 type Normalize struct {
 	Key []string `plan:"Key"`
 }

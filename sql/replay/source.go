@@ -12,11 +12,13 @@ import (
 
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/formats/debezium"
 	"github.com/weirstream/weir/formats/erasure"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/internal/clock"
 	"github.com/weirstream/weir/internal/secret"
 	"github.com/weirstream/weir/sql/exec"
+	"github.com/weirstream/weir/sql/exec/rowkey"
 	"github.com/weirstream/weir/sql/plan"
 	"github.com/weirstream/weir/stream"
 	"github.com/weirstream/weir/stream/spi"
@@ -29,6 +31,9 @@ type Source struct {
 	Settings   map[string]string
 	// Reveal resolves the references to secrets in options.
 	Reveal func(map[string]string) (map[string]string, error)
+
+	// Key is the primary key of a scan with changes. Without it, no row is Superseded.
+	Key []string
 
 	// Until has the positions of a job, before which reading ends. If it is nil, all that is there now is read.
 	Until []dataflow.SplitState
@@ -56,6 +61,26 @@ type Row struct {
 	Time, Watermark int64
 	// Erased says that a job would no longer read the row. It may have advanced the watermark before its erasure.
 	Erased bool
+	// Superseded says that an earlier row, of another partition, is a newer change of the same key.
+	Superseded bool
+}
+
+// newestChanges has the order of the newest change of each key.
+type newestChanges struct {
+	key    []int
+	orders map[string]debezium.Order
+}
+
+// supersedes reports whether a row is older than one that it was given before.
+func (n newestChanges) supersedes(r record.Row) bool {
+	if r.From.Order == "" || len(n.key) == 0 {
+		return false
+	}
+	key := string(rowkey.Append(nil, r.Batch.Columns, n.key, int(r.At)))
+	order := n.orders[key]
+	newest := order.Advance(debezium.Order(r.From.Order))
+	n.orders[key] = order
+	return !newest
 }
 
 // Readable reports whether a Source can read a connector. Reading the others has effects, or cannot be repeated.
@@ -97,6 +122,12 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 		split  string
 		offset int64
 	}
+	newest := newestChanges{orders: map[string]debezium.Order{}}
+	if op.Changes {
+		if newest.key, err = s.Scan.Indexes(s.Key); err != nil {
+			return err
+		}
+	}
 	erased := map[place]bool{}
 	mark := func(at erasure.Position) { erased[place{at.Split, at.Offset}] = true }
 	ctx = erasure.NewContext(ctx, erasure.Reading{Load: s.Erasures, Mark: mark})
@@ -109,7 +140,10 @@ func (s Source) Read(ctx context.Context, each func(Row) error, bad func(reason 
 				return bad(fmt.Sprintf("%s at %d: %s", split, offset, r.Value(value("reason")).Str))
 			}
 		case read(r.From.Split, r.From.Offset):
-			return each(Row{r, time, clocks.before(r.From.Split, time), erased[place{r.From.Split, r.From.Offset}]})
+			return each(Row{
+				Row: r, Time: time, Watermark: clocks.before(r.From.Split, time),
+				Erased: erased[place{r.From.Split, r.From.Offset}], Superseded: newest.supersedes(r),
+			})
 		}
 		return nil
 	})

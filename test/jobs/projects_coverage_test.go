@@ -205,15 +205,17 @@ func TestMovingAContinuedViewNeedsConsentInThePlan(t *testing.T) {
 	p.coverage("exact", "sum")
 }
 
-// The jobs go on in the new topic, so their positions no longer show that the old one is gone.
-func TestARecreatedTopicCannotBeReplayed(t *testing.T) {
+// The jobs stop, and both cures that their error names work.
+func TestARecreatedTopicStopsItsReaders(t *testing.T) {
 	testenv.QuickPart(t, "projects")
 	p := newNumbersProject(t)
+	kept := numbersTable + strings.Replace(sumView, "s.sum", "s.kept", 1)
 	p.Write("copy.yaml", numbersFlow)
 	p.Write("a.sql", numbersTable+sumView)
+	p.Write("b.sql", kept)
 	p.apply()
 	p.send(`{"v": 1}`)
-	p.sums("1 1", "copy", "sum")
+	p.sums("1 1 1", "copy", "sum", "kept")
 	client, err := kgo.NewClient(kgo.SeedBrokers(p.broker))
 	rig.Check(t, err)
 	defer client.Close()
@@ -222,13 +224,26 @@ func TestARecreatedTopicCannotBeReplayed(t *testing.T) {
 	p.cluster.Kill()
 	p.start()
 	p.send(`{"v": 2}`)
-	p.sums("3 3", "copy", "sum")
+	testenv.Within(t, testenv.Patience, "the stop", func() error {
+		out, err := p.Try("", "status", "--env", "prod")
+		if err == nil || strings.Count(out, "was deleted and created again") < 3 {
+			return fmt.Errorf("%v: %s", err, out)
+		}
+		return nil
+	})
+	p.sums("1 1 1", "copy", "sum", "kept")
 
 	p.Refuses("was deleted since it was read", "rebuild", "s.copy", "--yes", "--env", "prod")
-	p.Write("a.sql", numbersTable+strings.Replace(sumView, " FROM", ", count(*) AS records FROM", 1))
+	p.Refuses("was deleted since it was read", "rebuild", "s.sum", "--yes", "--env", "prod")
+	p.prod("rebuild", "s.copy", "s.sum", "--yes", "--lose-history", "s.copy,s.sum")
+	p.sums("2 2", "copy", "sum")
+
+	p.Write("b.sql", strings.Replace(kept, "'n')", "'n', 'properties.auto.offset.reset' = 'earliest')", 1))
 	p.apply("--yes")
-	p.coverage("limited[records] exact", "sum", "copy")
-	p.sums("3 3", "copy", "sum")
+	p.sums("3", "kept")
+	p.coverage("unknown", "kept")
+	// Its positions are those of the new topic now, and still show that the old one is gone.
+	p.Refuses("was deleted since it was read", "rebuild", "s.kept", "--yes", "--env", "prod")
 }
 
 func TestCoverageWithoutAProof(t *testing.T) {

@@ -206,7 +206,7 @@ func (r *openReader) equals(want map[string][]string) {
 func (r *openReader) fails(want string) {
 	r.topic.Helper()
 	for {
-		_, n, err := r.Poll(new(rows[spec.Record]), 100, nil)
+		_, n, err := r.Poll(new(rows[spec.Record]), 100, new([]spi.Rejected))
 		if err != nil && !strings.Contains(err.Error(), want) {
 			r.topic.Fatalf("the reader fails with %q, want %q", err, want)
 		}

@@ -70,9 +70,9 @@ func (c *converter) learn(ctx context.Context, env spi.Env, clk clock.Clock, rec
 }
 
 // convert sets the Key and the Value of a record, which are valid until the next call, and its Change and Headers.
-func (c *converter) convert(key, value []byte, to *spec.Record, a *spi.Arena) error {
+func (c *converter) convert(key, value []byte, isJSON bool, to *spec.Record, a *spi.Arena) error {
 	if value != nil {
-		if err := c.convertValue(value, to, a); err != nil {
+		if err := c.convertValue(value, isJSON, to, a); err != nil {
 			return err
 		}
 	}
@@ -122,9 +122,11 @@ func setJSON(to *spec.Record, text []byte) {
 	to.Value, to.Headers = text, slices.Clip(to.Headers[:len(to.Headers)-1])
 }
 
-func (c *converter) convertValue(value []byte, to *spec.Record, a *spi.Arena) (err error) {
+func (c *converter) convertValue(value []byte, isJSON bool, to *spec.Record, a *spi.Arena) (err error) {
 	schema, id, event := c.given, uint32(0), &transcode.Event{}
-	if c.values != nil {
+	if isJSON {
+		schema = writerSchema{}
+	} else if c.values != nil {
 		id, _ = schemaID(value)
 		schema, value, err = c.values.find(value)
 	}

@@ -123,7 +123,7 @@ func (r *reader) chunkOf(t *kgo.FetchTopic, p *kgo.FetchPartition) (chunk, error
 		return chunk{}, nil
 	}
 	s := r.splits[i]
-	if id := topicID(t.TopicID); id != s.made && id != (topicID{}) && s.made != (topicID{}) {
+	if isAnother(s.made, t.TopicID) {
 		return chunk{}, errMadeAnew(t.Topic, p.Partition)
 	}
 	s.high, s.top = p.HighWatermark, max(s.top, p.HighWatermark)
@@ -268,7 +268,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	times := b.Head().Times[first:]
 	size := r.row.size
 	next, leader, order := c.split.next, c.split.leader, c.split.times
-	done, end := 0, r.endOf(c.split)
+	done, end, deleted := 0, r.endOf(c.split), c.split.deleted
 	filter, incarnation := r.filterOf(c.split.topic), r.row.incarnationOf(c.split.made)
 	for _, rec := range recs {
 		if end >= 0 && rec.Offset >= end {
@@ -278,18 +278,25 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 		}
 		done++
 		p := unsafe.Add(base, uintptr(n)*size)
-		keep := true
+		keep, replaced, deletedBefore := true, false, deleted
 		if r.env.Skips.Any() {
 			rec.Value = r.env.Skips.Corrected(c.split.id, rec.Offset, rec.Value)
+		}
+		asEvents := r.row.tombstones != nil && !rec.Attrs.IsControl()
+		if asEvents {
+			deleted = r.row.tombstones.deletedBy(rec, c.recs[c.at+done:])
 		}
 		if c.split.repeats.omits(rec) || r.env.Skips.Any() &&
 			r.env.Skip(c.split.id, rec.Offset, rec.Offset, filter.Loggable(c.split.recordAt(rec.Offset), rec.Value)) {
 			keep = false
+		} else if asEvents && rec.Value == nil {
+			replaced, err = r.replaceTombstone(rec, c.split, deletedBefore, next, bad)
+			keep = replaced
 		} else if rec.Value == nil || len(rec.Value) > r.cfg.maxRecord || rec.Key == nil && r.cfg.nullKeys == "bad" || rec.Attrs.IsControl() {
 			keep, err = r.special(rec, bad)
 		}
 		if keep && err == nil {
-			err = r.row.fill(rec, p, r.arena)
+			err = r.row.fill(rec, replaced, p, r.arena)
 			if err != nil {
 				r.row.zero(p)
 				keep = false
@@ -320,7 +327,7 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	}
 	c.at += done
 	r.mu.Lock()
-	c.split.next, c.split.leader, c.split.times = next, leader, order
+	c.split.next, c.split.leader, c.split.times, c.split.deleted = next, leader, order, deleted
 	r.mu.Unlock()
 	return n, nil
 }
@@ -330,7 +337,7 @@ func (r *reader) tombstones() string {
 	switch {
 	case r.cfg.tombstones != "":
 		return r.cfg.tombstones
-	case r.cfg.formats.debezium: // the event before it was the delete
+	case r.cfg.formats.debezium: // the job takes events, and the one before it was the delete
 		return "drop"
 	case spec.HasHook(r.env, spec.ChangesHook):
 		return "emit"

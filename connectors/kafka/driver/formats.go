@@ -147,6 +147,6 @@ func (s *Sampler) Read(value []byte) (object, types []byte, err error) {
 		s.converter.changes = new(debezium.Decoder)
 	}
 	var r spec.Record
-	err = s.converter.convert(nil, value, &r, nil)
+	err = s.converter.convert(nil, value, false, &r, nil)
 	return r.Value, r.Header(spec.TypesHeader), err
 }

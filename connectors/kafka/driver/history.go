@@ -55,7 +55,7 @@ func (s Source) CheckHistory(ctx context.Context, env spi.Env, read []dataflow.S
 		}
 		topic, partition, _ := parseSplit(st.Split)
 		now, exists := topics[topic]
-		if !exists || p.Replaces || p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id {
+		if !exists || p.Replaces || p.Topic != nil && isAnother(*p.Topic, now.id) {
 			return spec.HistoryGap{Cause: fmt.Sprintf("the topic %q was deleted since it was read", topic)}
 		}
 		err = ask.checkKept(newSplit(topic, int(partition), now.id), p)

@@ -16,6 +16,16 @@ import (
 // not say.
 type topicID = uuid.UUID
 
+// isAnother reports whether two ids are known to be those of different topics.
+func isAnother(was, now topicID) bool { return was != now && was != topicID{} && now != topicID{} }
+
+// errRecreated stops a job, whose state has the records of a topic that is gone, and may lack its last ones.
+func errRecreated(topic string) error {
+	return fmt.Errorf("kafka source: topic %q was deleted and created again since the job read it: "+
+		"to compute the job's tables from the new topic alone, run weir rebuild TABLE... --lose-history TABLE,...; "+
+		"to keep their rows and add the new topic's, set auto.offset.reset to earliest: %w", topic, spi.ErrStop)
+}
+
 // A split is one partition and how far it was handed out. next and leader belong to
 // the turn once the reader has started.
 type split struct {
@@ -32,7 +42,8 @@ type split struct {
 
 	repeats  *repetition // nil unless the reader has started for a partial rebuild
 	times    timeOrder
-	replaces bool // records of a deleted topic with the same name were read before
+	replaces bool   // records of a deleted topic with the same name were read before
+	deleted  uint32 // the keySum of the record before next if it is Debezium's delete event, or 0: see tombstones.go
 
 	// Guarded by reader.mu: see supply.go.
 	top    int64         // end of the partition, whoever may read up to there; -1 unknown
@@ -68,10 +79,11 @@ type position struct {
 	Repeats  *repetition `json:"repeats,omitempty"` // nil once Next has passed it
 	Times    timeOrder   `json:"times,omitzero"`
 	Replaces bool        `json:"replaces,omitempty"` // see split.replaces
+	Deleted  uint32      `json:"deleted,omitempty"`  // see split.deleted
 }
 
 func (s *split) state() dataflow.SplitState {
-	p := position{Next: s.next, First: s.first, Times: s.times, Replaces: s.replaces}
+	p := position{Next: s.next, First: s.first, Times: s.times, Replaces: s.replaces, Deleted: s.deleted}
 	if s.end >= 0 {
 		p.End = &s.end
 	}
@@ -99,8 +111,8 @@ func positionOf(st dataflow.SplitState) (position, error) {
 }
 
 // restore makes splits of the states that this subtask owns and that the declaration
-// still names. anew are the topics that were deleted and made again since: none of
-// their records was read, so their positions are void.
+// still names. A topic that was deleted and created again stops the job, unless auto.offset.reset accepts the loss of
+// records. anew are those topics then: none of their records was read, so their positions are void.
 func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicInfo) (out []*split, anew map[string]topicInfo, err error) {
 	anew = map[string]topicInfo{}
 	for _, st := range states {
@@ -119,7 +131,10 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 			if mine {
 				r.env.Log.Warn("kafka source: a restored split is no longer read", "split", st.Split, "next", p.Next)
 			}
-		case p.Topic != nil && now.id != (topicID{}) && *p.Topic != now.id:
+		case p.Topic != nil && isAnother(*p.Topic, now.id):
+			if r.cfg.reset == "none" {
+				return nil, nil, errRecreated(topic)
+			}
 			now.replaces = anew[topic].replaces || p.Replaces || p.Next > valueOr(p.First, 0)
 			anew[topic] = now
 			if mine {
@@ -134,7 +149,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 		default:
 			s := newSplit(topic, int(partition), now.id)
 			s.next, s.first, s.repeats, s.begun = p.Next, p.First, p.Repeats, true
-			s.times, s.replaces = p.Times, p.Replaces
+			s.times, s.replaces, s.deleted = p.Times, p.Replaces, p.Deleted
 			if p.End != nil && r.cfg.bounded() {
 				s.end = *p.End
 			}

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -14,8 +15,8 @@ import (
 	"github.com/weirstream/weir/stream/spi"
 )
 
-// A topic that was deleted and made anew is read from its start, wherever the former
-// one was read to; a position that does not name its topic goes on at its offset.
+// A topic that was deleted and made anew stops the job. With auto.offset.reset it is read from its start, wherever the
+// former one was read to. A position that does not name its topic goes on at its offset, and adopts the topic.
 func TestTopicMadeAnew(t *testing.T) {
 	for _, tt := range []struct {
 		name    string
@@ -23,9 +24,9 @@ func TestTopicMadeAnew(t *testing.T) {
 		old     bool // the position is one of a released version
 		from    int
 	}{
-		{"unbounded", nil, false, 100},
+		{"unbounded", []string{"auto.offset.reset", "earliest"}, false, 100},
 		{"unbounded, whatever the start says", []string{"start", "latest", "auto.offset.reset", "latest"}, false, 100},
-		{"bounded", []string{"end", "latest"}, false, 100},
+		{"bounded", []string{"end", "latest", "auto.offset.reset", "earliest"}, false, 100},
 		{"of a released version", nil, true, 110},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -56,6 +57,12 @@ func TestTopicMadeAnew(t *testing.T) {
 				if !tt.old {
 					want = append(want, upTo(200, 210)...)
 				}
+				if !tt.old {
+					_, err := Source{}.Open(t.Context(), newWorld().env("src", 0, 1, source(first...), brokers), at, nil)
+					if !errors.Is(err, spi.ErrStop) || !strings.Contains(err.Error(), topic+`" was deleted and created again`) {
+						t.Errorf("by default, the restore gives %v", err)
+					}
+				}
 				w = newWorld()
 				env, told := w.env("src", 0, 1, source(append([]string{"topics", topic}, tt.options...)...), brokers), []string{}
 				env.Note = func(text string) { told = append(told, text) }
@@ -70,8 +77,27 @@ func TestTopicMadeAnew(t *testing.T) {
 				if slices.Contains(tt.options, "end") != r.Ended() {
 					t.Errorf("Ended = %v", r.Ended())
 				}
+				if p, err := positionOf(r.Snapshot()[0]); err != nil || p.Topic == nil {
+					t.Errorf("the position %+v names no topic: %v", p, err)
+				}
 			})
 		})
+	}
+}
+
+// A subtask without a partition of the old topic fetches nothing, and must not take up one of the new topic.
+func TestDiscoveryNoticesAnotherTopic(t *testing.T) {
+	c := cluster(t, map[string]int32{"in": 1})
+	index := 0
+	if spi.OwnsSplit("in", 0, index, 2) {
+		index = 1
+	}
+	r := open(t, newWorld().env("src", index, 2, source("discovery_interval", "0s"), c.ListenAddrs()), nil)
+	if err := errors.Join(c.DeleteTopic("in"), c.CreateTopic("in", 2, nil), r.(*reader).findPartitions()); err != nil {
+		t.Fatal(err)
+	}
+	if _, _, err := r.Poll(new(rows[event]), 1, nil); err == nil || len(r.Snapshot()) > 0 {
+		t.Errorf("the reader goes on at %s: %v", r.Snapshot(), err)
 	}
 }
 

@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -137,6 +138,7 @@ func (r *reader) start(ctx context.Context, restored []dataflow.SplitState) erro
 	if err != nil {
 		return err
 	}
+	maps.Copy(r.topics, topics)
 	splits, anew, err := r.restore(restored, topics)
 	if err != nil {
 		return err
@@ -368,12 +370,23 @@ func (a *asker) committed(s *split) (int64, bool, error) {
 	return o.At, true, o.Err
 }
 
-// findPartitions takes up topics and partitions that appeared since.
+// findPartitions takes up topics and partitions that appeared since. It fails the reader if a topic is another one by
+// now, which the fetches of older brokers do not tell. The restore then decides whether the job goes on.
 func (r *reader) findPartitions() error {
 	topics, _, err := r.lookup(r.ctx)
 	if err != nil {
 		return err
 	}
+	for name, now := range topics {
+		if isAnother(r.topics[name].id, now.id) {
+			r.mu.Lock()
+			r.failure = cmp.Or(r.failure, errMadeAnew(name, 0))
+			r.mu.Unlock()
+			r.env.Wake()
+			return nil
+		}
+	}
+	maps.Copy(r.topics, topics)
 	r.mu.Lock()
 	known := map[string]bool{}
 	for id := range r.numbers {

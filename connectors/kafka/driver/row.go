@@ -30,7 +30,8 @@ type rowShape struct {
 	value uintptr     // offset of the value in the row
 	meta  *metaShape
 
-	converter *converter // nil if the codec gets records as they are
+	converter  *converter       // nil if the codec gets records as they are
+	tombstones *tombstoneReader // nil without the spec.TombstoneHook
 
 	// For rows that are spec.Records: the split of the last one.
 	records   bool
@@ -130,6 +131,8 @@ func (s *rowShape) learn(ctx context.Context, env spi.Env, clk clock.Clock, recs
 	for _, rec := range recs {
 		switch {
 		case rec.Attrs.IsControl():
+		case rec.Value == nil && s.tombstones != nil && s.tombstones.keys != nil:
+			s.tombstones.keys.learn(ctx, env, clk, rec.Key)
 		case s.known != nil:
 			s.known.learn(ctx, env, clk, rec.Value)
 		default:
@@ -138,13 +141,13 @@ func (s *rowShape) learn(ctx context.Context, env spi.Env, clk clock.Clock, recs
 	}
 }
 
-// fill sets the zero row at p from rec.
-func (s *rowShape) fill(rec *kgo.Record, p unsafe.Pointer, a *spi.Arena) error {
+// fill sets the zero row at p from rec. isJSON says that its value is JSON, whatever the format of the source is.
+func (s *rowShape) fill(rec *kgo.Record, isJSON bool, p unsafe.Pointer, a *spi.Arena) error {
 	if s.converter == nil {
 		return s.decode(rec, p, a)
 	}
 	var c spec.Record
-	if err := s.converter.convert(rec.Key, rec.Value, &c, a); err != nil {
+	if err := s.converter.convert(rec.Key, rec.Value, isJSON, &c, a); err != nil {
 		return err
 	}
 	plain := *rec

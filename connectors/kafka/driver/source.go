@@ -119,6 +119,9 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 		return nil, err
 	}
 	row.converter, err = newConverter(cfg, env)
+	if err == nil {
+		row.tombstones, err = newTombstoneReader(cfg, env, row.converter)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
 	}
@@ -127,6 +130,7 @@ func (s Source) reader(env spi.Env, holds bool) (*reader, error) {
 		return nil, err
 	}
 	r := &reader{env: env, cfg: cfg, row: row, clock: s.Clock, numbers: map[string]int{}, arena: new(spi.Arena)}
+	r.topics = map[string]topicInfo{}
 	r.notesTimes = spec.HasHook(env, spec.MetadataHook+spec.Timestamp)
 	if r.client, err = kgo.NewClient(append(append(opts, cfg.fetchOptions()...), kgo.WithHooks(answers{&r.State}))...); err != nil {
 		return nil, fmt.Errorf("kafka source: %w", err)
@@ -198,6 +202,8 @@ type reader struct {
 	wg     sync.WaitGroup
 
 	notesTimes bool // it keeps split.times
+
+	topics map[string]topicInfo // as they were last found; after the start, only look uses them
 
 	archives *archives // nil if only the topics are read
 	// idleClient returns one for single fetches, which would otherwise queue behind the long polls of client.

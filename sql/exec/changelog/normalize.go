@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/weirstream/weir/deltalake/column"
+	"github.com/weirstream/weir/formats/debezium"
 	"github.com/weirstream/weir/formats/record"
 	"github.com/weirstream/weir/sql/exec/operator"
 	"github.com/weirstream/weir/sql/exec/rowkey"
@@ -21,6 +22,9 @@ import (
 //	delete (1)     -D(1, b)
 //
 // Every retraction equals the row that was last emitted for its key. That is why this state is exempt from the TTL.
+//
+// The changes of a topic have a debezium.Order, and one that is older than the key's row is ignored. A deleted key
+// keeps its order, because an older record may yet come from another partition.
 //
 // The truncation of a captured table arrives as one excluded delete, and deletes every key.
 //
@@ -78,6 +82,9 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 		if !c.Gone {
 			c.Row = p.Row(r, layout)
 		}
+		if r.From != nil { // Steady has no other use for a change, and earlier releases ignore it
+			c.Steady = column.Packed(r.From.Order)
+		}
 		return c, r.Change != stream.UpdateBefore // dropped, because the state has the old row
 	})
 	state, inherits := b.InheritedState(n)
@@ -108,6 +115,8 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 //
 // Stored: schemas have the name normalizer and its exported fields. Never rename them.
 type normalizer struct {
+	Newest debezium.Order
+
 	row *stream.ValueState[column.Packed] `state:"-"`
 	// inherits says that an inherited row may still arrive. A delete then leaves an empty row as a tombstone, so that
 	// the inherited row does not bring the key back.
@@ -120,7 +129,7 @@ const inheritedRow = "inherited"
 // Receive implements stream.Actor.
 func (a *normalizer) Receive(ctx stream.Context[operator.PackedChange], c operator.KeyChange) {
 	old, had := a.row.Get(ctx)
-	if had && c.Steady == inheritedRow {
+	if had && c.Steady == inheritedRow || c.Steady != inheritedRow && !a.Newest.Advance(debezium.Order(c.Steady)) {
 		return
 	}
 	had = old != "" // a tombstone is not a row
@@ -134,12 +143,14 @@ func (a *normalizer) Receive(ctx stream.Context[operator.PackedChange], c operat
 	default:
 		ctx.Emit(operator.PackedChange{Kind: stream.Insert, Row: c.Row})
 	}
-	if c.Gone && !a.inherits {
-		ctx.Clear()
-		a.row.Clear(ctx)
-	} else {
+	if !c.Gone || a.inherits {
 		a.row.Set(ctx, c.Row.Clone())
+		return
 	}
+	if a.Newest == "" {
+		ctx.Clear()
+	}
+	a.row.Clear(ctx)
 }
 
 // Seed emits the stored row of the key, for nodes that an upgrade has added (see stream.Seed).

@@ -37,6 +37,8 @@ func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 	}
 	reader.Zone = s.Zone
 	reader.Positions = b.appliesTruncates(s)
+	keepsKeys := reader.Positions || b.Wanted != nil || slices.ContainsFunc(b.Plan.Nodes, normalizes)
+	reader.Orders = s.Changes && in.Source.Keyed && keepsKeys
 	if b.SQL && !b.Replays && len(in.Captured) == 1 && !s.readsDebezium() {
 		reader.Capture = &spec.Capture{ByKey: s.Changes, Truncates: s.Changes && operator.OnlyNormalized(b.Plan, s.node)}
 		for _, f := range s.Columns.Fields {
@@ -47,6 +49,11 @@ func (b *Builder) sourceReader(s source, in *spec.Input) *scan.Scan {
 		b.Truncating[s.node] = reader.Capture.Truncates
 	}
 	return reader
+}
+
+func normalizes(n *plan.Node) bool {
+	_, ok := n.Op.(plan.Normalize)
+	return ok
 }
 
 // timeRule returns the rule for the event time of a source, or nil.

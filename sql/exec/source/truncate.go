@@ -28,6 +28,9 @@ import (
 //
 //	arrives:  a@10  b@30  TRUNCATE@20  c@15
 //	emitted:  a     b     delete a     nothing
+//
+// The changes of one key may be in several partitions too. One that is older than the key's last change leaves the key
+// as it is, so a deleted key is kept until a truncation, with its debezium.Order.
 
 // truncateBuckets and the hash of a key decide where state is found, so they must never change.
 const truncateBuckets = 1024
@@ -35,13 +38,15 @@ const truncateBuckets = 1024
 // truncatedChangesMetric counts the changes that were dropped because a later truncation had already arrived.
 const truncatedChangesMetric = "truncated_changes_total"
 
-// A liveKey is the state of a key that has a row. It has what is needed to emit the row's delete.
+// A liveKey is the state of a key. It has what is needed to emit the delete of its row.
 //
 // Stored: schemas have the name liveKey and its exported fields. Never rename them.
 type liveKey struct {
 	Position debezium.Position
 	Row      column.Packed // the columns of the key and of plan.Scan.Identity
 	Key      []byte        // of the record, if rows have envelopes
+	Newest   debezium.Order
+	Gone     bool // the key has no row
 }
 
 // A bucketMap is a stream.MapState, or a memoryMap where rows are read without the engine.
@@ -70,6 +75,8 @@ type truncater struct {
 	key, kept []int // the columns of the key, and of liveKey.Row
 	layout    *column.Layout
 	position  int
+	// marks says that a superseded change is emitted as such, and not dropped. A temporal join needs it as a version.
+	marks bool
 
 	keys      bucketMap[string, liveKey]
 	truncated bucketMap[int64, debezium.Position] // the newest truncation of each table
@@ -80,7 +87,7 @@ func (b *Builder) appliesTruncates(s source) bool { return s.TruncateKey != nil 
 
 // applyTruncates adds the operators that replace truncations by deletes.
 func (b *Builder) applyTruncates(s source, rows Rows, name string) Rows {
-	t, kept := &truncater{position: len(s.Columns.Fields)}, new(column.Schema)
+	t, kept := &truncater{position: len(s.Columns.Fields), marks: b.SQL || b.Wanted != nil}, new(column.Schema)
 	for _, col := range slices.Concat(s.TruncateKey, s.Identity) {
 		i := s.Columns.Index(col)
 		if !slices.Contains(t.kept, i) {
@@ -101,7 +108,7 @@ func (b *Builder) applyTruncates(s source, rows Rows, name string) Rows {
 		actor := func() *bucketActor { return &bucketActor{t} }
 		rows = stream.Actors(buckets, name+" truncates", actor, keys, truncated).Keeps(rowkey.LayoutOf(kept))
 	}
-	// Remove the position and bucket columns again.
+	// Remove the position, order and bucket columns again.
 	return stream.ProcessMany(rows, name+" truncates rows", func(out stream.Emitter[Row], rows []Row) error {
 		for from, run := range record.Runs(rows) {
 			batch := &column.Batch{Schema: s.Columns, Len: run.Batch.Len, Columns: slices.Clip(run.Batch.Columns[:t.position])}
@@ -113,16 +120,36 @@ func (b *Builder) applyTruncates(s source, rows Rows, name string) Rows {
 	})
 }
 
-var bucketField = column.Col("*bucket", column.Of(column.KindInteger))
+var (
+	orderField  = column.Col("*order", column.Of(column.KindBinary)) // the Order of an Origin is lost in an exchange
+	bucketField = column.Col("*bucket", column.Of(column.KindInteger))
+)
+
+func orderOf(r Row) debezium.Order {
+	if r.From == nil {
+		return ""
+	}
+	return debezium.Order(r.From.Order)
+}
+
+// withOrder returns a row with another Order. Several rows may share an Origin.
+func withOrder(r Row, o debezium.Order) Row {
+	if r.From != nil && orderOf(r) != o {
+		r.From = new(*r.From)
+		r.From.Order = string(o)
+	}
+	return r
+}
 
 func bucketOf(r Row) int32 { return r.Batch.Columns[len(r.Batch.Columns)-1].Ints[r.At] }
 
-// toBuckets adds bucketField to rows, and repeats a truncation for each bucket.
+// toBuckets adds orderField and bucketField to rows, and repeats a truncation for each bucket.
 func (t *truncater) toBuckets(out stream.Emitter[Row], rows []Row) error {
 	var key []byte
 	for from, run := range record.Runs(rows) {
 		var inputs []int
 		picked, buckets := record.Run{Batch: run.Batch}, column.NewVector(bucketField.Type)
+		orders := column.NewVector(orderField.Type)
 		for i, at := range run.At {
 			key = rowkey.Append(key[:0], run.Batch.Columns, t.key, int(at))
 			first, n := int32(crc32.ChecksumIEEE(key)%truncateBuckets), int32(1)
@@ -132,11 +159,13 @@ func (t *truncater) toBuckets(out stream.Emitter[Row], rows []Row) error {
 			}
 			for k := range n {
 				inputs, picked.At = append(inputs, from+i), append(picked.At, at)
+				orders.AppendString(string(orderOf(rows[from+i])))
 				buckets.AppendInt(first + k)
 			}
 		}
-		schema := &column.Schema{Fields: append(slices.Clip(run.Batch.Schema.Fields), bucketField)}
-		batch := operator.WithColumn(schema, picked.Pick(nil), buckets)
+		schema := &column.Schema{Fields: append(slices.Clip(run.Batch.Schema.Fields), orderField, bucketField)}
+		columns := append(slices.Clip(picked.Pick(nil).Columns), orders, buckets)
+		batch := &column.Batch{Schema: schema, Len: len(inputs), Columns: columns}
 		for at, i := range inputs {
 			out.For(i)
 			out.Emit(operator.Derive(rows[i], batch, at))
@@ -154,12 +183,16 @@ type bucketActor struct {
 
 // Receive implements stream.Actor.
 func (a *bucketActor) Receive(ctx stream.Context[Row], r Row) {
+	var order debezium.Order
+	if v := r.Batch.Columns[a.of.position+1]; v.Type.Kind == column.KindBinary { // a task manager of 0.5.0 sends none
+		order = debezium.Order(v.Bytes(int(r.At)))
+	}
 	switch at, truncates := scan.PositionOf(r, a.of.position); {
 	case truncates:
 		// A bucket may have more deletes than one call may emit, so they are emitted under backpressure.
 		ctx.InPortions(func() { a.of.truncate(ctx, r, at, ctx.Emit) })
-	case a.of.recordChange(ctx, r, at):
-		ctx.Emit(r)
+	case !a.of.isVoid(ctx, at):
+		a.of.change(ctx, r, at, order, ctx.Emit)
 	default:
 		ctx.Count(truncatedChangesMetric, 1)
 	}
@@ -174,28 +207,39 @@ func (t *truncater) inMemory(rows Rows, name string, wanted func(split string, o
 		case !wanted(r.From.Split, r.From.Offset):
 		case truncates:
 			t.truncate(nil, r, at, out.Emit)
-		case t.recordChange(nil, r, at):
-			out.Emit(r)
+		case !t.isVoid(nil, at):
+			t.change(nil, r, at, orderOf(r), out.Emit)
 		}
 	})
 }
 
-// recordChange updates the live keys for a change. It returns false if a truncation has already voided the change.
-func (t *truncater) recordChange(ctx stream.Scope, r Row, at debezium.Position) bool {
-	if last, ok := t.truncated.Get(ctx, at.Table()); ok && at.Precedes(&last) {
-		return false
-	}
+// isVoid reports whether a change precedes a truncation that has already arrived.
+func (t *truncater) isVoid(ctx stream.Scope, at debezium.Position) bool {
+	last, ok := t.truncated.Get(ctx, at.Table())
+	return ok && at.Precedes(&last)
+}
+
+// change updates the key of a change, and emits the change. Later operators need not order it again.
+func (t *truncater) change(ctx stream.Scope, r Row, at debezium.Position, order debezium.Order, emit func(Row)) {
 	key := string(rowkey.Append(nil, r.Batch.Columns, t.key, int(r.At)))
-	if r.Gone() {
+	old, _ := t.keys.Get(ctx, key)
+	live := liveKey{Position: at, Newest: old.Newest, Gone: r.Gone()}
+	if !live.Newest.Advance(order) {
+		if t.marks {
+			emit(withOrder(r, debezium.Superseded))
+		}
+		return
+	}
+	if live.Gone && live.Newest == "" {
 		t.keys.Delete(ctx, key)
-		return true
+	} else {
+		live.Row = column.Packed(t.layout.Append(nil, t.keptColumns(r.Batch), int(r.At)))
+		if r.Envelope != nil {
+			live.Key = bytes.Clone(r.Envelope.Key)
+		}
+		t.keys.Put(ctx, key, live)
 	}
-	live := liveKey{Position: at, Row: column.Packed(t.layout.Append(nil, t.keptColumns(r.Batch), int(r.At)))}
-	if r.Envelope != nil {
-		live.Key = bytes.Clone(r.Envelope.Key)
-	}
-	t.keys.Put(ctx, key, live)
-	return true
+	emit(withOrder(r, ""))
 }
 
 func (t *truncater) keptColumns(b *column.Batch) []*column.Vector {
@@ -211,6 +255,7 @@ func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit
 	if last, ok := t.truncated.Get(ctx, at.Table()); !ok || !at.Precedes(&last) {
 		t.truncated.Put(ctx, at.Table(), at)
 	}
+	r = withOrder(r, "")
 	var gone []liveKey
 	for key, live := range t.keys.All(ctx) {
 		table := live.Position.Table()
@@ -219,7 +264,9 @@ func (t *truncater) truncate(ctx stream.Scope, r Row, at debezium.Position, emit
 			continue
 		}
 		t.keys.Delete(ctx, key)
-		gone = append(gone, live)
+		if !live.Gone {
+			gone = append(gone, live)
+		}
 		if len(gone) == operator.OutputRows {
 			t.emitDeletes(r, gone, emit)
 			gone = gone[:0]

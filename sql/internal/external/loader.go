@@ -203,7 +203,7 @@ func (l *Loader) Read(ctx context.Context, t *streaming.Table, source replay.Sou
 	source.Connectors, source.Reveal = l.systems.Connectors, l.systems.Reveal
 	source.Settings = map[string]string{"lake.root": l.lake.URI()} // which has the archives of topics
 	maps.Copy(source.Settings, settings)
-	source.Warn, source.Erasures = l.systems.Warn, l.Erasures
+	source.Warn, source.Erasures, source.Key = l.systems.Warn, l.Erasures, t.Key
 	if l.db.Confined || source.Reveal == nil {
 		source.Reveal = func(options map[string]string) (map[string]string, error) { return options, nil }
 	}
@@ -226,10 +226,14 @@ func (l *Loader) Read(ctx context.Context, t *streaming.Table, source replay.Sou
 			if l.sequence++; r.Gone() {
 				in.Deletes++
 			}
-			if r.Erased {
-				erased = append(erased, l.sequence)
+			sequence := l.sequence
+			if r.Superseded { // it sorts before the newer changes, and remains a version for temporal joins
+				sequence = -sequence
 			}
-			return add(append(values, l.sequence, r.Gone(), r.Time, r.Watermark)...)
+			if r.Erased {
+				erased = append(erased, sequence)
+			}
+			return add(append(values, sequence, r.Gone(), r.Time, r.Watermark)...)
 		}, func(reason string) error {
 			if in.Skipped++; skip {
 				return nil
