@@ -136,6 +136,21 @@ func TestTopics(t *testing.T) {
 	expect(t, begin(t, options), "FROM read_kafka('events')", "!needs the role operator")
 }
 
+// Each partition has the newest record of one key, so no order of reading gives the right rows by chance.
+func TestAKeyedTopicHasTheNewestRecordOfEachKey(t *testing.T) {
+	t.Parallel()
+	o := newWorld(t)
+	record := func(partition int32, second int64, key string, value []byte) *kgo.Record {
+		return &kgo.Record{Partition: partition, Timestamp: time.Unix(second, 0), Key: []byte(key), Value: value}
+	}
+	one, ten := []byte(`{"n": 1}`), []byte(`{"n": 10}`)
+	o.must(o.client().ProduceSync(t.Context(), record(0, 1, "a", one), record(1, 1, "b", one), record(0, 1, "c", one),
+		record(1, 2, "a", ten), record(0, 2, "b", ten), record(1, 2, "c", nil)).FirstErr())
+	expect(t, begin(t, o.options()), `CREATE TABLE u (k STRING PRIMARY KEY, n INT) WITH ('connector' = 'upsert-kafka',
+		'topic' = 'events', 'key.format' = 'raw', 'value.format' = 'json', 'value.fields-include' = 'EXCEPT_KEY');
+		SELECT count(*), sum(n) FROM u`, "2|20")
+}
+
 func TestRefreshMaterializedView(t *testing.T) {
 	t.Parallel()
 	o := newWorld(t)

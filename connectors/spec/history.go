@@ -1,6 +1,11 @@
 package spec
 
-import "github.com/weirstream/weir/dataflow"
+import (
+	"fmt"
+
+	"github.com/weirstream/weir/dataflow"
+	"github.com/weirstream/weir/stream/spi"
+)
 
 // An EarlierRead is what a source had read at a checkpoint.
 type EarlierRead struct {
@@ -23,6 +28,36 @@ func (g HistoryGap) Error() string {
 		return g.Cause
 	}
 	return g.Cause + ": " + g.Cure
+}
+
+// A Count says how many records a source has read from a range of a split's offsets. From is the first of them, and Next
+// follows the last.
+type Count struct {
+	From    int64 `json:"from"`
+	Next    int64 `json:"next"`
+	Records int64 `json:"records"`
+}
+
+// Counts has the Count of each split that has one.
+type Counts map[string]Count
+
+// A Counter is a source driver whose input can lose records without a trace, so that only a replay finds out. Its
+// positions count the records. Given the ExpectOption, its reader returns Count.Check before it passes a Next.
+type Counter interface {
+	Counts(read []dataflow.SplitState) (Counts, error)
+}
+
+// ExpectOption is the stored option of a rebuild's source that has the Counts of the earlier reader, as JSON.
+const ExpectOption = "rebuild_counts"
+
+// Check stops a rebuild that has got fewer records of a split than the earlier reader.
+func (c Count) Check(split string, got int64) error {
+	if got >= c.Records {
+		return nil
+	}
+	return fmt.Errorf("%s has only %d of the %d records that were read before offset %d, so the rebuild would lose rows: "+
+		"to accept that, repeat it with --lose-history and the names of its tables: %w",
+		split, got, c.Records, c.Next, spi.ErrStop)
 }
 
 // An InputSize estimates how much a new reader has to read to catch up. A figure is zero if it is not known.

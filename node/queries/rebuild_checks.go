@@ -95,7 +95,7 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission, from
 		return slices.ContainsFunc(r.q.Datasets.WritersOf(&s.Graph, table), model.IsQueue)
 	})
 	job, _ := r.q.Open(ctx, s.PackHash) // nil for another kind of job
-	var inputs datasets.Checks
+	var scans []change.Reread
 	for _, op := range s.Graph.Operators {
 		if op.Kind != dataflow.KindSource {
 			continue
@@ -108,6 +108,13 @@ func (r rebuild) checkInputs(ctx context.Context, s *jobmanager.Submission, from
 		if job != nil {
 			scan.ByKey = !job.NeedsHistory(scan.Scan)
 		}
+		if err := rereads.expectCounts(s, before, scan, results...); err != nil {
+			return err
+		}
+		scans = append(scans, scan)
+	}
+	var inputs datasets.Checks
+	for _, scan := range scans {
 		inputs.Add(func() error {
 			err := rereads.checkReplay(ctx, s, scan, results...)
 			if err != nil && (!isUnread(err) || !r.hasOnlyRowsOfRun(results)) {

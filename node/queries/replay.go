@@ -128,6 +128,13 @@ func (r *Rereads) Check(ctx context.Context, s *jobmanager.Submission) error {
 	if r == nil {
 		return nil
 	}
+	if r.from != nil {
+		for _, scan := range r.scans {
+			if err := r.expectCounts(s, &r.from.Plan.Graph, scan, scan.Output); err != nil {
+				return err
+			}
+		}
+	}
 	var scans datasets.Checks
 	for _, scan := range r.scans {
 		scans.Add(func() error {

@@ -10,6 +10,7 @@ import (
 	"github.com/weirstream/weir/checkpoint"
 	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
+	stored "github.com/weirstream/weir/deltalake/view"
 	"github.com/weirstream/weir/jobmanager"
 	"github.com/weirstream/weir/project/change"
 	"github.com/weirstream/weir/stream/spi"
@@ -29,6 +30,39 @@ func (f fakeTopic) CheckHistory(context.Context, spi.Env, []dataflow.SplitState)
 
 func (f fakeTopic) LostHistory(context.Context, spi.Env, []dataflow.SplitState, bool) (string, error) {
 	return f.lost, nil
+}
+
+func (fakeTopic) Counts(read []dataflow.SplitState) (spec.Counts, error) {
+	return spec.Counts{read[0].Split: {Next: 9, Records: 7}}, nil
+}
+
+func TestAReplayExpectsTheCountsOfTheOldReader(t *testing.T) {
+	const counts = `{"in/0":{"from":0,"next":9,"records":7}}`
+	source := func(name dataflow.OperatorID, expected string) dataflow.Graph {
+		op := dataflow.Operator{Name: name, Connector: &dataflow.Connector{Kind: "topic", Options: map[string]string{}}}
+		setExpected(&op, expected)
+		return dataflow.Graph{Operators: []dataflow.Operator{op}}
+	}
+	for _, tt := range []struct {
+		name, unfinished, want string
+		consent                []string
+		byKey                  bool
+	}{
+		{name: "by default", want: counts},
+		{name: "with consent for one table", consent: []string{"a"}, want: counts},
+		{name: "with consent for all", consent: []string{"a", "b"}},
+		{name: "a keyed table", byKey: true},
+		{name: "after a rebuild that has failed", unfinished: "older", want: "older"},
+	} {
+		q := plannerOf(fakeJobs{}, spec.Spec{Name: "topic", Source: &spec.Source{Driver: fakeTopic{}}})
+		r := Rereads{q: q, from: manifestOf(stored.Input{Name: "in", Splits: []stored.Split{{Name: "in/0"}}})}
+		s := jobmanager.Submission{Request: jobmanager.Request{LoseHistory: tt.consent}, Graph: source("in@2", "")}
+		scan := change.Reread{Scan: "in@2", Replaces: "in", ByKey: tt.byKey}
+		err := r.expectCounts(&s, new(source("in", tt.unfinished)), scan, "a", "b")
+		if got := expectedOf(&s.Graph.Operators[0]); got != tt.want || err != nil {
+			t.Errorf("%s: got %q, %v, want %q", tt.name, got, err, tt.want)
+		}
+	}
 }
 
 // A table is computed again only from a source that has all its records, or with the user's consent to the loss.

@@ -80,6 +80,7 @@ func (q *Planner) continuation(ctx context.Context, j *fsm.Job) (s jobmanager.Su
 			s.Graph.Operators[i].Connector = driver.EndReplacing(*op.Connector)
 		}
 		setWindows(&s.Graph.Operators[i], "")
+		setExpected(&s.Graph.Operators[i], "")
 		if topics.Repeats(op.Connector) {
 			s.Graph.Operators[i].Connector = topics.EndRepeating(*op.Connector)
 		}
@@ -148,6 +149,9 @@ func (q *Planner) KeepReplacing(ctx context.Context, s *jobmanager.Submission, r
 			if column != "" { // the source has its part in its positions
 				s.Graph.Operators[i].Connector = driver.ReplaceSince(*s.Graph.Operators[i].Connector, column, since)
 			}
+		}
+		if expected := expectedOf(was); expected != "" && op.Connector != nil && op.Connector.Kind == was.Connector.Kind {
+			setExpected(&s.Graph.Operators[i], expected)
 		}
 		// A job that is to end by itself cannot wait for windows.
 		if windowsOf(was) != "" && datasets.TableOf(&op) == datasets.TableOf(was) && !s.UntilIdle {

@@ -239,6 +239,8 @@ func TestVacuumedVersionsOfALookupAreAnException(t *testing.T) {
 func TestALookupTellsARecreatedTopicFromTheOldOne(t *testing.T) {
 	testenv.Part(t, "projects")
 	p := newPricedProject(t, "")
+	p.Edit("a.sql", "'topic' = 'n'", "'topic' = 'n', 'properties.auto.offset.reset' = 'earliest'")
+	p.apply("--yes")
 	p.rounds(2)
 	admin := kadm.NewClient(p.client)
 	must(admin.DeleteTopic(t.Context(), "n"))(t)

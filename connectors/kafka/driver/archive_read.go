@@ -159,7 +159,7 @@ func (r *reader) queueWindow(s *split, cursor *archive.Cursor, span archive.Span
 	}
 	r.mu.Lock()
 	if r.windows--; err == nil {
-		r.enqueue(chunk{split: s, index: r.numbers[s.id], recs: records, bytes: sizeOf(records)})
+		r.enqueue(chunk{split: s, index: r.numbers[s.id], recs: records, bytes: sizeOf(records), archived: true})
 	}
 	r.space.Broadcast()
 	r.mu.Unlock()

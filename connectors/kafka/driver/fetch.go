@@ -25,6 +25,8 @@ type chunk struct {
 	at    int   // records before it are handed out
 	bytes int64 // still counted in reader.buffered
 	skip  int64 // no records: nothing is left before this offset
+
+	archived bool // the records come from the archive
 }
 
 // fetch moves what the client fetched into the queue until the reader closes.
@@ -270,6 +272,10 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 	next, leader, order := c.split.next, c.split.leader, c.split.times
 	done, end, deleted := 0, r.endOf(c.split), c.split.deleted
 	filter, incarnation := r.filterOf(c.split.topic), r.row.incarnationOf(c.split.made)
+	count, due := c.split.count, r.cfg.dueCount(c.split)
+	if c.archived && filter != nil { // erasures have taken records out of the archive, so counts are not comparable
+		count, due = recordCount{From: c.recs[len(c.recs)-1].Offset + 1}, noCount
+	}
 	for _, rec := range recs {
 		if end >= 0 && rec.Offset >= end {
 			next = end
@@ -277,6 +283,13 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 			break
 		}
 		done++
+		if rec.Offset >= due.Next {
+			if err = due.Check(c.split.id, count.Records); err != nil {
+				break
+			}
+			due = noCount
+		}
+		count.add(rec)
 		p := unsafe.Add(base, uintptr(n)*size)
 		keep, replaced, deletedBefore := true, false, deleted
 		if r.env.Skips.Any() {
@@ -322,12 +335,16 @@ func (r *reader) decode(b spi.Batch, max int, bad *[]spi.Rejected) (n int, err e
 		rec.Recycle()
 	}
 	b.Truncate(first + n)
+	if err == nil && next >= due.Next {
+		err = due.Check(c.split.id, count.Records)
+	}
 	if err != nil {
 		return n, err
 	}
 	c.at += done
 	r.mu.Lock()
-	c.split.next, c.split.leader, c.split.times, c.split.deleted = next, leader, order, deleted
+	c.split.next, c.split.leader, c.split.times = next, leader, order
+	c.split.deleted, c.split.count = deleted, count
 	r.mu.Unlock()
 	return n, nil
 }

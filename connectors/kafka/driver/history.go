@@ -123,7 +123,11 @@ func (s Source) LostHistory(ctx context.Context, env spi.Env, read []dataflow.Sp
 			}
 		}
 	}
-	return compacted, nil
+	if compacted != "" || byKey {
+		return compacted, nil
+	}
+	counts, err := s.Counts(read)
+	return ask.lostInSamples(counts, topics), err
 }
 
 // skipped describes the records of a partition that were read up to a position and lie before the reader's start. If

@@ -2,6 +2,7 @@ package driver
 
 import (
 	"cmp"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"github.com/weirstream/weir/connectors/internal/option"
+	"github.com/weirstream/weir/connectors/spec"
 	"github.com/weirstream/weir/dataflow"
 	"github.com/weirstream/weir/stream/spi"
 )
@@ -44,6 +46,8 @@ type sourceConfig struct {
 	since     time.Time // not zero in a partial rebuild; see since.go
 	sinceRead map[string]int64
 	sinceLate int64
+
+	expected spec.Counts // of a rebuild; see count.go
 
 	holds bool // splits may be left unread for a while
 }
@@ -94,6 +98,9 @@ func readSource(c dataflow.Connector, settings map[string]string, pipeline dataf
 	s.since, s.sinceLate = o.Moment(sinceOption), o.Whole(sinceLateOption)
 	if s.sinceRead, err = parseOffsets(o.Text(sinceReadOption)); err != nil {
 		fault("option %q: %w", sinceReadOption, err)
+	}
+	if err := json.Unmarshal([]byte(def(o.Text(spec.ExpectOption), "null")), &s.expected); err != nil {
+		fault("option %q: %w", spec.ExpectOption, err)
 	}
 	if s.endOffs, err = parseOffsets(o.Text("end_offsets")); err != nil {
 		fault("option \"end_offsets\": %w", err)

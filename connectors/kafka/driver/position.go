@@ -1,6 +1,7 @@
 package driver
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -42,6 +43,7 @@ type split struct {
 
 	repeats  *repetition // nil unless the reader has started for a partial rebuild
 	times    timeOrder
+	count    recordCount
 	replaces bool   // records of a deleted topic with the same name were read before
 	deleted  uint32 // the keySum of the record before next if it is Debezium's delete event, or 0: see tombstones.go
 
@@ -80,10 +82,12 @@ type position struct {
 	Times    timeOrder   `json:"times,omitzero"`
 	Replaces bool        `json:"replaces,omitempty"` // see split.replaces
 	Deleted  uint32      `json:"deleted,omitempty"`  // see split.deleted
+
+	Count *recordCount `json:"count,omitempty"` // nil in positions of 0.5.0 and earlier
 }
 
 func (s *split) state() dataflow.SplitState {
-	p := position{Next: s.next, First: s.first, Times: s.times, Replaces: s.replaces, Deleted: s.deleted}
+	p := position{Next: s.next, First: s.first, Times: s.times, Replaces: s.replaces, Deleted: s.deleted, Count: &s.count}
 	if s.end >= 0 {
 		p.End = &s.end
 	}
@@ -150,6 +154,7 @@ func (r *reader) restore(states []dataflow.SplitState, topics map[string]topicIn
 			s := newSplit(topic, int(partition), now.id)
 			s.next, s.first, s.repeats, s.begun = p.Next, p.First, p.Repeats, true
 			s.times, s.replaces, s.deleted = p.Times, p.Replaces, p.Deleted
+			s.count = *cmp.Or(p.Count, &recordCount{From: p.Next})
 			if p.End != nil && r.cfg.bounded() {
 				s.end = *p.End
 			}

@@ -203,6 +203,8 @@ func (r *reader) resolveRetrying(ctx context.Context, splits []*split, first boo
 // A finalError is not worth another try.
 type finalError struct{ error }
 
+func (e *finalError) Unwrap() error { return e.error }
+
 func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error {
 	ask := r.askerOf(ctx, splits)
 	start := r.cfg.start
@@ -216,6 +218,9 @@ func (r *reader) resolve(ctx context.Context, splits []*split, first bool) error
 		} else if !s.begun {
 			next, err = r.startOf(ask, s, start)
 			s.first = new(next)
+		}
+		if err == nil && !s.begun {
+			err = r.cfg.startCounting(s, next)
 		}
 		if err != nil {
 			return err

@@ -88,6 +88,7 @@ var sourceOptions = []spec.Option{
 	{Name: sinceOption, Type: spec.Time, Internal: true},
 	{Name: sinceReadOption, Internal: true},
 	{Name: sinceLateOption, Type: spec.Integer, Internal: true},
+	{Name: spec.ExpectOption, Internal: true},
 	startupTimeout,
 	clientProperties,
 	option.BadRecords,
