@@ -10,7 +10,7 @@ import (
 
 func TestStoredSchemas(t *testing.T) {
 	plantest.CheckSchemas(t, map[string]any{
-		"8b2e9fe5": changelog.Normalizer{},
+		"f89a24df": changelog.Normalizer{},
 	})
 }
 

@@ -8,7 +8,7 @@ import (
 
 func TestStoredSchemas(t *testing.T) {
 	plantest.CheckSchemas(t, map[string]any{
-		"df250da1": liveKey{},
+		"32dd9fa2": liveKey{},
 		"356424de": bucketActor{},
 	})
 }
