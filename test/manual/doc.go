@@ -15,7 +15,7 @@
 //	sql job                an SQL job, which is checked; a yaml block named JOB.test.yaml has its tests
 //	sh                     commands; every weir command and flag in them must exist
 //
-// TestSize limits the number of words.
+// TestSize limits the words of the README, the tutorial and each guide.
 //
 // The tests of a flow are run. A block whose first line is a comment with a file name, such as "# orders.yaml", is
 // saved under that name, so that other blocks of the page can refer to it.
