@@ -16,7 +16,6 @@ cmd=${1:-}
 port=${2:-17820}
 name=hdfs
 process=WeirHdfs
-patience=180
 # shellcheck source=deploy/real/lib.sh
 . "$(dirname "${BASH_SOURCE[0]}")/lib.sh"
 endpoint=hdfs://127.0.0.1:$port

@@ -6,7 +6,6 @@
 #	cmd, port       what was asked for
 #	name            the server's folder below .real, and the name of its lock
 #	process         a word of its command line, by which a pid is known to be its own
-#	patience        optional: the seconds that it may take to start; 30
 #
 # and defines
 #
@@ -70,13 +69,13 @@ start() {
 	exec 8>"$dir/lock"
 	flock 8
 	running || spawn >"$dir/pid"
-	local i
-	for ((i = 0; i < ${patience:-30} * 20; i++)); do
+	local i patience=180 # a JVM starts slowly on a busy machine
+	for ((i = 0; i < patience * 20; i++)); do
 		ready && { echo "$endpoint"; return; }
 		kill -0 "$(cat "$dir/pid")" 2>/dev/null || die "the server died: $(tail -n 5 "$dir/log")"
 		sleep 0.05
 	done
-	die "not ready after ${patience:-30} s: see $dir/log"
+	die "not ready after $patience s: see $dir/log"
 }
 
 stop() {
