@@ -150,5 +150,5 @@ tidy: tools ## go.mod, go.sum and formatting as they must be (seconds; fetches m
 clean: ## remove what the build made
 	rm -rf bin dist demo-data cluster-data
 
-ci: ## the gate for every commit, with one part of test-all
+ci: ## the gate for every commit
 	.ci/run

@@ -7,7 +7,7 @@ on:
   workflow_dispatch:
     inputs:
       part:
-        description: The part of make test-all to run. By default the date chooses one.
+        description: A part of make test-all to run at its normal size too.
 
 permissions:
   contents: read
@@ -19,7 +19,7 @@ concurrency:
 jobs:
   gate:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: ${{ inputs.part && 360 || 90 }}
     steps:
       - uses: actions/checkout@v5
         with:
