@@ -19,7 +19,7 @@ import (
 	"github.com/weirstream/weir/taskmanager/exchange"
 )
 
-// A frame that is damaged or left out between two of three task managers fails the attempt
+// A frame that is damaged or out of sequence between two of three task managers fails the attempt
 // with the names of those two, whichever way rows take.
 func TestHarmNamesBothEnds(t *testing.T) {
 	flip := func(at int) func([]byte) []byte {
@@ -33,7 +33,8 @@ func TestHarmNamesBothEnds(t *testing.T) {
 		}{
 			{"damaged rows", "checksum", flip(frame.Overhead), false},
 			{"damaged channel", "checksum", flip(9), true},
-			{"left out", "was due", func([]byte) []byte { return nil }, false},
+			// A gap fails the same check, but only when a later item comes, and that may wait for the lost one's credit.
+			{"repeated", "was due", func(f []byte) []byte { return slices.Concat(f, f) }, false},
 		} {
 			t.Run(route+"/"+tt.name, func(t *testing.T) {
 				reasons, got := runHarmed(t, route, tt.harm), ""
@@ -79,8 +80,7 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 	}
 	gen, table, world := &fake.Gen{Splits: 3, Rows: 20_000, Keys: 300}, &fake.Table{}, &fake.World{}
 	b, reasons := newBoss(t, &pl, 1), make(chan string, len(pl.Subtasks()))
-	harmed := make(chan struct{})
-	detour := harmful(t, hubs[0].Address(), func(f []byte) []byte { close(harmed); return harm(f) })
+	detour := harmful(t, hubs[0].Address(), harm)
 	var all crew
 	for i, h := range hubs {
 		where := map[dataflow.SubtaskID]exchange.Peer{}
@@ -113,8 +113,6 @@ func runHarmed(t *testing.T, route string, harm func([]byte) []byte) <-chan stri
 	b.a = all
 	b.wait("ready", func() bool { return b.ready == len(pl.Subtasks()) })
 	all.Start()
-	<-harmed
-	all.Trigger(1) // only a later item reveals a gap, and the first credit allows none but a barrier
 	return reasons
 }
 
