@@ -82,7 +82,7 @@ func AddNormalize(b *operator.Builder, n *plan.Node, op plan.Normalize, rows Row
 		if !c.Gone {
 			c.Row = p.Row(r, layout)
 		}
-		if r.From != nil { // Steady has no other use for a change, and earlier releases ignore it
+		if r.From != nil { // the order travels in Steady, which a change by key does not otherwise use
 			c.Steady = column.Packed(r.From.Order)
 		}
 		return c, r.Change != stream.UpdateBefore // dropped, because the state has the old row
